@@ -4,12 +4,12 @@
 
 use libfuzzer_sys::fuzz_target;
 use std::collections::BTreeMap;
-use zebu_core::auth::digest_md5::{Client, NONCE_SIZE, Server};
+use zebu_core::auth::digest_md5::{Client, NONCE_SIZE, ServerExchange};
 use zebu_core::config::Secret;
 
 fuzz_target!(|data: &[u8]| {
     let users = BTreeMap::from([("bob".to_string(), Secret::new("a password that is not in the corpus"))]);
-    let mut server = Server::new(&[7; NONCE_SIZE]);
+    let mut server = ServerExchange::new(&[7; NONCE_SIZE]);
     // The input contains two tokens.
     let (first, second) = data.split_at(data.len() / 2);
     for token in [&[], first, second, data] {

@@ -14,7 +14,7 @@ fuzz_target!(|text: &str| {
         assert!(!hosts.hosts.is_empty());
     }
     let _ = Chroot::new(text);
-    zebu_core::tree::quota::Limits::parse(text.as_bytes());
+    zebu_core::tree::quota::QuotaLimits::parse(text.as_bytes());
     if ip::is_valid(text) {
         ip::matches(text, "10.0.0.1");
         ip::matches(text, "::1");

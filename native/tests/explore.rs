@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use zebu_core::explore::{Exploration, Measure, Options};
+use zebu_core::explore::{Exploration, Measure, ReportOptions};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::Preset;
 use zebu_server::config_file::ZooCfg;
@@ -31,7 +31,7 @@ fn parsed((code, output): (i32, String)) -> Value {
 
 #[test]
 fn the_rows_and_links_are_those_of_the_labs_report() {
-    let (mut deployment, mut options) = (Preset::OneSite.deployment(), Options::default());
+    let (mut deployment, mut options) = (Preset::OneSite.deployment(), ReportOptions::default());
     (options.seeds, deployment.leader, deployment.load.writes_per_second) = (1, Some(ServerId(1)), 2);
     let report = Exploration::new(&deployment, options).unwrap().finish().unwrap();
 

@@ -56,7 +56,7 @@ enum Command {
         options: Vec<String>,
     },
     /// Build an archive and a Debian package for this system, with their checksums; or the crates.
-    Package(package::Args),
+    Package(package::PackageArgs),
     /// Upload the crates that `package --crates` has packed to crates.io. It continues where an earlier run has ended.
     Publish,
     /// Print the licences of the libraries in the program and the lab.
@@ -68,11 +68,11 @@ enum Command {
     /// Compare Zebu with Apache ZooKeeper, using other projects' clients and their tests.
     ///
     /// To test a binary other than the release build, set ZEBU to its path.
-    Compat(task::Args),
+    Compat(task::TaskArgs),
     /// Benchmark Zebu against Apache ZooKeeper, both with default settings.
     ///
     /// Measures the program that `cargo xtask package` builds. To measure another one, set ZEBU to its path.
-    Bench(bench::Args),
+    Bench(bench::BenchArgs),
 }
 
 fn main() -> ExitCode {

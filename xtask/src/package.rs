@@ -43,7 +43,7 @@ const OLDEST_GLIBC: (u32, u32) = (2, 17);
 /// Options of `cargo xtask package`.
 #[derive(Debug, clap::Args)]
 #[group(id = "package")]
-pub struct Args {
+pub struct PackageArgs {
     /// Build without profile-guided optimisation. It builds sooner, but runs slower.
     #[arg(long)]
     no_pgo: bool,
@@ -65,7 +65,7 @@ pub struct Args {
 ///
 /// # Errors
 /// A tool is missing or fails, a file can't be written, or the tag or the program doesn't fit a release.
-pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
+pub fn build(args: &PackageArgs) -> Result<Vec<PathBuf>> {
     let progress = ProgressLine::start("package");
     if args.crates {
         lab::build_with(&progress)?;

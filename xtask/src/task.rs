@@ -58,7 +58,7 @@ impl Outcome {
 
 /// Selects the tasks to run.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct TaskArgs {
     /// Run only this task. Can be repeated.
     #[arg(long, value_name = "TASK")]
     only: Vec<String>,
@@ -67,7 +67,7 @@ pub struct Args {
     list: bool,
 }
 
-impl Args {
+impl TaskArgs {
     /// Whether some tasks were named.
     pub fn names_tasks(&self) -> bool {
         !self.only.is_empty()
@@ -120,7 +120,7 @@ type TaskResult = (&'static str, Result<Count>);
 ///
 /// # Errors
 /// As [`Plan::run`].
-pub fn run(command: &str, tasks: &[Task], args: &Args) -> Result<ExitCode> {
+pub fn run(command: &str, tasks: &[Task], args: &TaskArgs) -> Result<ExitCode> {
     Plan { command, groups: &[Group::alone(tasks)], may_skip: false }.run(args)
 }
 
@@ -129,7 +129,7 @@ impl Plan<'_> {
     ///
     /// # Errors
     /// `--only` names an unknown task.
-    pub fn run(&self, args: &Args) -> Result<ExitCode> {
+    pub fn run(&self, args: &TaskArgs) -> Result<ExitCode> {
         let all = || self.groups.iter().flat_map(|group| group.beside.iter().chain(group.tasks));
         if args.list {
             all().for_each(|task| say!("{:<18} {}", task.name, task.about));
@@ -149,7 +149,7 @@ impl Plan<'_> {
         Ok(self.sum_up(results))
     }
 
-    fn run_group(&self, group: &Group<'_>, args: &Args) -> Vec<TaskResult> {
+    fn run_group(&self, group: &Group<'_>, args: &TaskArgs) -> Vec<TaskResult> {
         let [tasks, beside] = [group.tasks, group.beside].map(|list| list.iter().filter(|task| args.selects(task)));
         let is_only_line = tasks.clone().next().is_none();
 
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn a_task_is_skipped_only_if_that_is_allowed_and_something_is_unavailable() {
-        let args = Args { only: Vec::new(), list: false };
+        let args = TaskArgs { only: Vec::new(), list: false };
         let exit_code = |run, may_skip| {
             let tasks = &[Task { name: "meant to fail", about: "", run }];
             let run = |group| Plan { command: "test", groups: &[group], may_skip }.run(&args).unwrap();

@@ -45,7 +45,7 @@ pub struct Host {
     /// Its sessions that have expired lately. A session that has moved can be in the lists of several servers.
     pub expired: Vec<SessionId>,
     /// One for each reason. Those that are not routine come first, and then the latest.
-    pub refusals: Vec<Refusal>,
+    pub refusals: Vec<RefusedConnections>,
 }
 
 /// A session, as one server sees it.
@@ -101,7 +101,7 @@ pub enum SessionState {
 
 /// The connections of a host that the server has refused or dropped for one reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Refusal {
+pub struct RefusedConnections {
     pub reason: Reason,
     /// Whether this also happens to faultless clients, for example during an election.
     pub is_routine: bool,

@@ -7,7 +7,7 @@ use zebu_core::wire::client::{
     request_frame, xid,
 };
 use zebu_core::wire::frame::{put_frame, split_frame};
-use zebu_core::wire::jute::{Fault, MAX_FRAME};
+use zebu_core::wire::jute::{FieldFault, MAX_FRAME};
 use zebu_core::wire::op::OpCode;
 
 fn frames(bytes: &[u8]) -> Vec<Bytes> {
@@ -73,7 +73,7 @@ fn every_exchange_decodes_and_encodes_to_the_same_bytes() {
                         assert_eq!(request_frame(header.xid, &request), framed(&frame), "{name}");
                     }
                 }
-                Err(e) => assert!(is_malformed(name) || matches!(e.fault, Fault::Unknown(_)), "{name}: {e}"),
+                Err(e) => assert!(is_malformed(name) || matches!(e.fault, FieldFault::Unknown(_)), "{name}: {e}"),
             }
         }
         for frame in frames(&received) {

@@ -8,7 +8,7 @@ use zebu_core::disk::names::{self, Compression, DataFile};
 use zebu_core::disk::snapshot::{Snapshot, SnapshotWriter};
 use zebu_core::disk::txn_log::{LogEnd, LogFault, LogScanner, put_header, put_record};
 use zebu_core::id::Zxid;
-use zebu_core::wire::jute::Fault;
+use zebu_core::wire::jute::FieldFault;
 use zebu_core::wire::txn::{Txn, TxnHeader};
 
 fn nodes(reader: &mut BodyReader) -> Vec<SnapshotNode> {
@@ -76,7 +76,7 @@ fn a_snapshot_is_found_in_a_stream_of_any_pieces() {
             assert_eq!(found, Some(body.len()), "{name} in pieces of {piece}");
         }
         let over = BodyScanner::new(body.len() - 1).scan(&file[16..]).unwrap_err();
-        assert!(matches!(over.fault, Fault::Length { .. }), "{over}");
+        assert!(matches!(over.fault, FieldFault::Length { .. }), "{over}");
     }
 }
 

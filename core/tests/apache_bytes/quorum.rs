@@ -7,7 +7,7 @@ use zebu_core::config::Ensemble;
 use zebu_core::disk::body::BodyReader;
 use zebu_core::wire::client::Request;
 use zebu_core::wire::frame::split_frame;
-use zebu_core::wire::jute::Fault;
+use zebu_core::wire::jute::FieldFault;
 use zebu_core::wire::notification::{InitialMessage, MAX_MESSAGE, Notification};
 use zebu_core::wire::op::OpCode;
 use zebu_core::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
@@ -83,7 +83,7 @@ fn every_packet_decodes_and_encodes() {
         let mut buf = BytesMut::from(&packet.bytes[..]);
         let message = match decoder.next(&mut buf) {
             Ok(Some(message)) => message,
-            Err(e) if matches!(e.fault, Fault::TooOld(0 | 8)) => continue,
+            Err(e) if matches!(e.fault, FieldFault::TooOld(0 | 8)) => continue,
             other => panic!("{about}: {other:?}"),
         };
         assert!(buf.is_empty(), "{about}");

@@ -52,60 +52,60 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Set up a new server: its configuration, the operator's login, and with --secure its certificates.
-    Init(Box<cmd::init::Args>),
+    Init(Box<cmd::init::InitArgs>),
     /// Show, renew and issue certificates.
-    Cert(cmd::cert::Args),
+    Cert(cmd::cert::CertArgs),
     /// Run a server, standalone or as a member of an ensemble.
-    Serve(cmd::serve::Args),
+    Serve(cmd::serve::ServeArgs),
     /// Check the configuration of a server, and report what it does with each setting.
-    Check(cmd::check::Args),
+    Check(cmd::check::CheckArgs),
     /// Replace a server of Apache ZooKeeper: check it, and let its scripts start Zebu.
-    Migrate(cmd::migrate::Args),
+    Migrate(cmd::migrate::MigrateArgs),
     /// Run a local ensemble of three servers and the web lab.
-    Demo(cmd::demo::Args),
+    Demo(cmd::demo::DemoArgs),
     /// Run temporary servers on free ports for the tests of another program, and print their addresses as JSON.
-    Ensemble(cmd::ensemble::Args),
+    Ensemble(cmd::ensemble::EnsembleArgs),
     /// Serve or export the web lab. It can also show running servers, a recording or a data directory.
-    Lab(Box<cmd::lab::Args>),
+    Lab(Box<cmd::lab::LabArgs>),
     /// Simulate every failure of your ensemble, and report which it survives and how long writes stop.
     #[cfg(feature = "tools")]
-    Explore(Box<cmd::explore::Args>),
+    Explore(Box<cmd::explore::ExploreArgs>),
     /// Simulate ensembles under random faults and check the protocol's invariants after every event.
     #[cfg(feature = "tools")]
-    Sim(cmd::sim::Args),
+    Sim(cmd::sim::SimArgs),
     /// Run a scenario in the simulator and check that it has the expected outcome.
     #[cfg(feature = "tools")]
-    Scenario(cmd::scenario::Args),
+    Scenario(cmd::scenario::ScenarioArgs),
     /// Replay a server's recorded inputs and show the server's state at any point.
-    Replay(cmd::replay::Args),
+    Replay(cmd::replay::ReplayArgs),
     /// Show the role and state of each server of an ensemble.
-    Status(Box<cmd::status::Args>),
+    Status(Box<cmd::status::StatusArgs>),
     /// Show the clients of an ensemble by host, and where its tree is large or grows.
-    Clients(Box<cmd::clients::Args>),
+    Clients(Box<cmd::clients::ClientsArgs>),
     /// List, add, promote and remove the members of an ensemble.
-    Member(Box<cmd::member::Args>),
+    Member(Box<cmd::member::MemberArgs>),
     /// Check that the server with this configuration runs on this host and serves clients.
-    Probe(cmd::probe::Args),
+    Probe(cmd::probe::ProbeArgs),
     /// Open a shell for a ZooKeeper server, or run a single command.
-    Cli(Box<cmd::cli::Args>),
+    Cli(Box<cmd::cli::CliArgs>),
     /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
     #[cfg(feature = "tools")]
-    Recipe(Box<cmd::recipe::Args>),
+    Recipe(Box<cmd::recipe::RecipeArgs>),
     /// Save a verified copy of all data, from a running server or from a data directory.
-    Backup(Box<cmd::backup::save::Args>),
+    Backup(Box<cmd::backup::save::BackupArgs>),
     /// Restore a backup on a stopped server, or in a running ensemble.
-    Restore(Box<cmd::backup::restore::Args>),
+    Restore(Box<cmd::backup::restore::RestoreArgs>),
     /// Print, check or truncate transaction logs.
-    Log(cmd::disk::log::Args),
+    Log(cmd::disk::log::LogArgs),
     /// Print, check or compare snapshots.
-    Snapshot(cmd::disk::snapshot::Args),
+    Snapshot(cmd::disk::snapshot::SnapshotArgs),
     /// Check a server's data, accept a loss, set the data aside, or move the log.
-    Data(cmd::disk::data::Args),
+    Data(cmd::disk::data::DataArgs),
     /// Delete old snapshots and the transaction logs that are no longer needed.
-    Purge(cmd::disk::purge::Args),
+    Purge(cmd::disk::purge::PurgeArgs),
     /// Benchmark Zebu or any other ZooKeeper server.
     #[cfg(feature = "tools")]
-    Bench(Box<cmd::bench::Args>),
+    Bench(Box<cmd::bench::BenchArgs>),
     /// Print a tab-completion script for a shell.
     #[cfg(feature = "tools")]
     Completions(cmd::manual::CompletionsArgs),

@@ -22,7 +22,7 @@ pub struct Moment {
 }
 
 /// What a student may know before the questions.
-pub struct Situation {
+pub struct HandoutSituation {
     pub notes: Vec<Text>,
     pub drawing: Drawing,
 }
@@ -39,13 +39,13 @@ pub fn moments(name: &str, lang: Lang) -> (Vec<Moment>, Option<ScenarioOutcome>)
 }
 
 /// The picture at the first question. Later ones would show answers.
-pub fn situation(name: &str, lang: Lang) -> Situation {
+pub fn situation(name: &str, lang: Lang) -> HandoutSituation {
     let mut state = State::at_start_of(name, lang);
     let mut notes = Vec::new();
     while state.question().is_none() && state.finish_passage() {
         notes.extend(state.passage().and_then(|passage| passage.note()).cloned());
     }
-    Situation { notes, drawing: picture(&state, true) }
+    HandoutSituation { notes, drawing: picture(&state, true) }
 }
 
 fn picture(state: &State, is_asking: bool) -> Drawing {
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn the_sheet_for_students_ends_before_the_first_answer() {
-        let Situation { notes, drawing } = situation("2pc-blocks", Lang::En);
+        let HandoutSituation { notes, drawing } = situation("2pc-blocks", Lang::En);
         let words = crate::drawing::check::words(&drawing);
         assert_eq!(notes.len(), 1);
         assert!(words.contains("voted YES") && !words.contains("BLOCKED"), "{words}");

@@ -1,6 +1,6 @@
 //! Connects the page with the lesson editor.
 
-use super::{App, Msg};
+use super::{App, AppMsg};
 use crate::browser;
 use crate::pages::editor::storage::BrowserStorage;
 use crate::pages::editor::{Page, focus_after};
@@ -30,7 +30,7 @@ impl Editing {
         if let Some(run) = browser::handover::recorded() {
             editor.apply(Edit::OpenRun(run), state);
         }
-        Some(Editing { editor, send: ctx.link().callback(Msg::Edit), focus: None })
+        Some(Editing { editor, send: ctx.link().callback(AppMsg::Edit), focus: None })
     }
 }
 

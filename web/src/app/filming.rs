@@ -1,6 +1,6 @@
 //! Filming the stage.
 
-use super::{App, Msg};
+use super::{App, AppMsg};
 use crate::browser::film::{Film, Taken, Words};
 use crate::widgets::Button;
 use yew::prelude::*;
@@ -11,7 +11,7 @@ impl App {
     /// Begins or ends a film.
     pub(super) fn film(&mut self, ctx: &Context<App>, what: &Filming) {
         match what {
-            Filming::Start(seconds) => match Film::start(*seconds, ctx.link().callback(Msg::Taken)) {
+            Filming::Start(seconds) => match Film::start(*seconds, ctx.link().callback(AppMsg::Taken)) {
                 Ok(film) => self.film = Some(film),
                 Err(what) => self.film_failed(what),
             },

@@ -14,7 +14,7 @@ use yew::prelude::*;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, Panel, View};
 use zebu_lab_model::charts;
-use zebu_lab_model::frames::schedule::Part;
+use zebu_lab_model::frames::schedule::PagePart;
 use zebu_lab_model::history::axis::Axis;
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::bands;
@@ -60,7 +60,7 @@ impl App {
                     { play_button(t, state.player().is_playing(), "round primary play-button") }
                     <Button label={t.t(Key::PlayStep)} action={Action::NextWave} title={t.t(Key::PlayStepTitle)}/>
                 </div>
-                { kept(self.parts.show(Part::Foot, || self.timeline())) }
+                { kept(self.parts.show(PagePart::Foot, || self.timeline())) }
                 { self.remark() }
                 <div class="next-row">
                     { self.alert() }

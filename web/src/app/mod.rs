@@ -42,7 +42,7 @@ use yew::prelude::*;
 use zebu_lab_model::action::{Action, Dialog, Panel, TimeAction};
 use zebu_lab_model::drawing::text;
 use zebu_lab_model::frames::budget::FrameBudget;
-use zebu_lab_model::frames::schedule::{Part, RenderSchedule};
+use zebu_lab_model::frames::schedule::{PagePart, RenderSchedule};
 use zebu_lab_model::lessons::progress::ANSWERS;
 use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::pictures::stage::Stage as StageModel;
@@ -53,7 +53,7 @@ use zebu_lab_model::state::lesson_text::ScenarioText;
 use zebu_lab_model::state::{Mode, Notice, OpenPanels, State};
 use zebu_lab_model::texts::{Caption as Words, Key, Lang, deployments, protocols};
 
-pub enum Msg {
+pub enum AppMsg {
     Do(Action),
     /// The browser has gone to this address.
     Address(String),
@@ -114,7 +114,7 @@ pub struct App {
 }
 
 impl Component for App {
-    type Message = Msg;
+    type Message = AppMsg;
     type Properties = ();
 
     fn create(ctx: &Context<App>) -> App {
@@ -130,15 +130,15 @@ impl Component for App {
             state.reduce(Action::Route(query.route(browser::hash())));
         }
         let address = navigation::take_over(&mut state);
-        let send: Dispatch = ctx.link().callback(Msg::Do);
+        let send: Dispatch = ctx.link().callback(AppMsg::Do);
         if Switch::Notes.is_on() && !query.embed {
             send.emit(Action::Notes);
         }
         let around = query.embed.then(|| browser::on_message(message_handler(ctx))).flatten();
         let laser = browser::follow_pointer("laser");
-        let scenarios = browser::on_scenarios(ctx.link().callback(Msg::Scenarios));
+        let scenarios = browser::on_scenarios(ctx.link().callback(AppMsg::Scenarios));
         let listeners = [
-            browser::on_hash(ctx.link().callback(Msg::Address)),
+            browser::on_hash(ctx.link().callback(AppMsg::Address)),
             browser::on_key(send.clone()),
             around,
             laser,
@@ -158,9 +158,9 @@ impl Component for App {
             notes: None,
             editing,
             timers: Timers::default(),
-            requests: Requests::new(send.clone(), ctx.link().callback(Msg::Polled)),
+            requests: Requests::new(send.clone(), ctx.link().callback(AppMsg::Polled)),
             playhead: SharedPlayhead::default(),
-            frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
+            frames: FrameLoop::start(ctx.link().callback(AppMsg::Frame)),
             pace: FrameBudget::default(),
             drawing: None,
             film: None,
@@ -176,22 +176,22 @@ impl Component for App {
         }
     }
 
-    fn update(&mut self, ctx: &Context<App>, msg: Msg) -> bool {
+    fn update(&mut self, ctx: &Context<App>, msg: AppMsg) -> bool {
         let is_changed = match msg {
-            Msg::Address(hash) => self.follow_address(ctx, hash),
-            Msg::Do(Action::Open(None)) if self.origin.is_some() => self.return_to_origin(),
-            Msg::Scenarios(lines) => {
+            AppMsg::Address(hash) => self.follow_address(ctx, hash),
+            AppMsg::Do(Action::Open(None)) if self.origin.is_some() => self.return_to_origin(),
+            AppMsg::Scenarios(lines) => {
                 scenarios::add(&lines);
                 true
             }
-            Msg::Polled(polled) => self.polled(polled),
-            Msg::Edit(edit) => self.edit(edit),
-            Msg::Frame(at) => self.frame(at),
-            Msg::Taken(taken) => {
+            AppMsg::Polled(polled) => self.polled(polled),
+            AppMsg::Edit(edit) => self.edit(edit),
+            AppMsg::Frame(at) => self.frame(at),
+            AppMsg::Taken(taken) => {
                 self.taken(taken);
                 true
             }
-            Msg::Do(action) => {
+            AppMsg::Do(action) => {
                 let is_changed = self.act(ctx, action);
                 self.keep_focus();
                 is_changed
@@ -216,7 +216,7 @@ impl Component for App {
             self.pace.drew(browser::clock() - begun);
         }
         if first && let Some(element) = self.stage_box.cast::<Element>() {
-            let resized = ctx.link().callback(|(w, h)| Msg::Do(Action::Resize(w, h)));
+            let resized = ctx.link().callback(|(w, h)| AppMsg::Do(Action::Resize(w, h)));
             self._size = SizeWatch::new(&element, resized);
         }
     }
@@ -266,7 +266,7 @@ impl Component for App {
                     </div>
                 </main>
                 if s.mode.welcome().is_none() { { self.footer(scenario) } }
-                { kept(self.parts.show(Part::Drawer, || html! { <>{ self.tools() }{ self.drawer() }</> })) }
+                { kept(self.parts.show(PagePart::Drawer, || html! { <>{ self.tools() }{ self.drawer() }</> })) }
                 <StageText rows={stage_text::rows(s.view(), s.playback.mirror())} digest={s.playback.digest} events={s.view().events} time={s.view().at.0} trace={s.playback.trace_digest()}/>
                 <p class="sr" role="status" aria-live="polite" data-testid="live">{ &self.spoken.1 }</p>
                 <ContextProvider<Option<Notice>> context={s.notice.clone()}>
@@ -486,7 +486,7 @@ fn message_handler(ctx: &Context<App>) -> Callback<String> {
     let link = ctx.link().clone();
     Callback::from(move |text: String| {
         if let Some(action) = zebu_lab_model::action::embed::action(&text) {
-            link.send_message(Msg::Do(action));
+            link.send_message(AppMsg::Do(action));
         }
     })
 }

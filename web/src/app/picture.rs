@@ -24,7 +24,7 @@ use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::legend::Legend as LegendModel;
 use zebu_lab_model::pictures::spacetime::{Diagram, TEXT};
 use zebu_lab_model::pictures::stage::placement::LayoutCache;
-use zebu_lab_model::pictures::stage::traffic::Playhead;
+use zebu_lab_model::pictures::stage::traffic::DrawnMoment;
 use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel, home, seat, subject};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
@@ -90,7 +90,8 @@ impl App {
 
     /// Moves the messages of the moment that is drawn.
     pub(super) fn move_playhead(&self) {
-        self.playhead.set(Playhead { now: self.state.player().playhead().micros(), is_reduced: self.reduced.holds() });
+        self.playhead
+            .set(DrawnMoment { now: self.state.player().playhead().micros(), is_reduced: self.reduced.holds() });
     }
 
     /// The popover of a znode of the stage. The enlarged tree brings its own.

@@ -8,7 +8,7 @@ use yew::Context;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, TimeAction};
 use zebu_lab_model::frames::budget::FrameRate;
-use zebu_lab_model::frames::schedule::Part;
+use zebu_lab_model::frames::schedule::PagePart;
 use zebu_lab_model::lessons::progress::ANSWERS;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::Key;
@@ -153,10 +153,10 @@ impl App {
     fn schedule(&mut self, needs: Needs) {
         match needs {
             Needs::Stage => {}
-            Needs::Timeline => self.parts.this(Part::Foot),
+            Needs::Timeline => self.parts.this(PagePart::Foot),
             Needs::Turn => {
                 self.parts.changed();
-                self.parts.this(Part::Foot);
+                self.parts.this(PagePart::Foot);
                 self.parts.one();
             }
             Needs::All => self.parts.all(),

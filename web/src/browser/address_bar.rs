@@ -4,7 +4,7 @@ use crate::browser;
 use wasm_bindgen::JsValue;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::route::{Route, embed};
-use zebu_lab_model::state::{Position, Screen, State};
+use zebu_lab_model::state::{Screen, ScreenPosition, State};
 
 /// Safari refuses more than 100 changes in 30 seconds. So after a burst of changes, each waits so many milliseconds.
 const INTERVAL: f64 = 450.0;
@@ -14,7 +14,7 @@ const BURST: f64 = 20.0;
 pub struct AddressBar {
     hash: String,
     screen: Screen,
-    position: Option<Position>,
+    position: Option<ScreenPosition>,
     /// The run is on its way to the moment of an address from outside. That address stays as it was written.
     is_arriving: bool,
     /// The address of the run that the course covers.

@@ -22,7 +22,7 @@ use zebu_lab_model::action::view_options::{ViewAction, ViewOptions};
 use zebu_lab_model::action::{Action, Dialog, Highlight};
 use zebu_lab_model::compare::{Comparison, Pane, RunStatus};
 use zebu_lab_model::pictures::stage::placement::LayoutCache;
-use zebu_lab_model::pictures::stage::traffic::Playhead;
+use zebu_lab_model::pictures::stage::traffic::DrawnMoment;
 use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use zebu_lab_model::route::Route;
@@ -36,7 +36,7 @@ const TYPE: f64 = 16.0;
 /// The slider's places.
 const PLACES: f64 = 1000.0;
 
-pub enum Msg {
+pub enum ComparePageMsg {
     /// A frame, at this time of the browser in milliseconds.
     Frame(f64),
     /// A button of the lab's that has a meaning here.
@@ -78,7 +78,7 @@ pub struct ComparePage {
 }
 
 impl Component for ComparePage {
-    type Message = Msg;
+    type Message = ComparePageMsg;
     type Properties = ();
 
     fn create(ctx: &Context<ComparePage>) -> ComparePage {
@@ -96,7 +96,7 @@ impl Component for ComparePage {
             stages: Vec::new(),
             layouts,
             playhead: SharedPlayhead::default(),
-            frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
+            frames: FrameLoop::start(ctx.link().callback(ComparePageMsg::Frame)),
             is_classroom: Switch::Classroom.is_on(),
             chosen: [0, blocking],
             shows_results: false,
@@ -104,8 +104,8 @@ impl Component for ComparePage {
             options: ViewOptions::default(),
             room: SIZE,
             size_watches: Vec::new(),
-            send: ctx.link().callback(Msg::Do),
-            _listeners: [browser::on_key(ctx.link().callback(Msg::Do)), browser::follow_pointer("laser")],
+            send: ctx.link().callback(ComparePageMsg::Do),
+            _listeners: [browser::on_key(ctx.link().callback(ComparePageMsg::Do)), browser::follow_pointer("laser")],
         };
         page.picture();
         appearance::begin(lang);
@@ -113,9 +113,9 @@ impl Component for ComparePage {
         page
     }
 
-    fn update(&mut self, _: &Context<ComparePage>, msg: Msg) -> bool {
+    fn update(&mut self, _: &Context<ComparePage>, msg: ComparePageMsg) -> bool {
         match msg {
-            Msg::Frame(at) => {
+            ComparePageMsg::Frame(at) => {
                 let dt = self.frames.next(at);
                 let played = self.side.is_playing();
                 let changed = self.side.frame(dt);
@@ -123,47 +123,47 @@ impl Component for ComparePage {
                     self.picture();
                 }
                 let is_reduced = browser::media("(prefers-reduced-motion: reduce)");
-                self.playhead.set(Playhead { now: self.side.now(), is_reduced });
+                self.playhead.set(DrawnMoment { now: self.side.now(), is_reduced });
                 return changed || played != self.side.is_playing();
             }
-            Msg::Do(Action::Language(lang)) => {
+            ComparePageMsg::Do(Action::Language(lang)) => {
                 self.texts = Texts::load(lang);
                 self.pane_texts = pane_texts(&self.side, lang);
                 self.picture();
                 appearance::choose_language(lang);
                 browser::set_title(&self.texts.t(Key::CompareTitle));
             }
-            Msg::Do(Action::Classroom) => {
+            ComparePageMsg::Do(Action::Classroom) => {
                 self.is_classroom = !self.is_classroom;
                 Switch::Classroom.set(self.is_classroom);
                 self.picture();
             }
-            Msg::Do(Action::Faster(by)) => self.side.faster(by),
-            Msg::Do(Action::Toggle | Action::Play | Action::Pause) => {
+            ComparePageMsg::Do(Action::Faster(by)) => self.side.faster(by),
+            ComparePageMsg::Do(Action::Toggle | Action::Play | Action::Pause) => {
                 self.side.toggle();
                 self.shows_results = false;
                 self.picture();
             }
-            Msg::Do(action) => return self.control(&action),
-            Msg::Results => self.shows_results = !self.shows_results,
-            Msg::Resized(room) if room == self.room => return false,
-            Msg::Resized(room) => {
+            ComparePageMsg::Do(action) => return self.control(&action),
+            ComparePageMsg::Results => self.shows_results = !self.shows_results,
+            ComparePageMsg::Resized(room) if room == self.room => return false,
+            ComparePageMsg::Resized(room) => {
                 self.room = room;
                 self.picture();
             }
-            Msg::Place(place) => {
+            ComparePageMsg::Place(place) => {
                 self.side.seek_place(place);
                 self.picture();
             }
-            Msg::End => {
+            ComparePageMsg::End => {
                 self.side.run_to_end();
                 self.picture();
             }
-            Msg::Alone(name) => {
+            ComparePageMsg::Alone(name) => {
                 browser::go(&Route::lesson(name, None));
                 return false;
             }
-            Msg::Choose(place, pane) => self.choose(place, pane),
+            ComparePageMsg::Choose(place, pane) => self.choose(place, pane),
         }
         true
     }
@@ -171,7 +171,8 @@ impl Component for ComparePage {
     fn rendered(&mut self, ctx: &Context<ComparePage>, is_first: bool) {
         if is_first {
             // A hidden pane has no room.
-            let resized = ctx.link().batch_callback(|room: (f64, f64)| (room.0 > 0.0).then_some(Msg::Resized(room)));
+            let resized =
+                ctx.link().batch_callback(|room: (f64, f64)| (room.0 > 0.0).then_some(ComparePageMsg::Resized(room)));
             let watch = |stage: &NodeRef| SizeWatch::new(&stage.cast()?, resized.clone());
             self.size_watches = self.stage_boxes.iter().filter_map(watch).collect();
         }
@@ -303,9 +304,11 @@ impl ComparePage {
             return html! {};
         };
         let name = pane.name;
-        let alone = ctx.link().callback(move |_: MouseEvent| Msg::Alone(name));
+        let alone = ctx.link().callback(move |_: MouseEvent| ComparePageMsg::Alone(name));
         // Whatever is pressed on a small stage: the run alone has all the buttons.
-        let open = ctx.link().batch_callback(move |a| matches!(a, Action::Menu(Some(_))).then_some(Msg::Alone(name)));
+        let open = ctx
+            .link()
+            .batch_callback(move |a| matches!(a, Action::Menu(Some(_))).then_some(ComparePageMsg::Alone(name)));
         let broken = self.standings.get(index).is_some_and(|s| s.outcome.broken.is_some());
         html! {
             <section key={name} class={classes!("side-pane", broken.then_some("is-broken"))} data-pane={name}
@@ -340,7 +343,7 @@ impl ComparePage {
         let names = self.side.panes().iter().map(|pane| protocols::protocol(t, pane.protocol));
         let onchange = ctx.link().batch_callback(move |e: Event| {
             let chosen = e.target_dyn_into::<HtmlSelectElement>()?.value().parse().ok()?;
-            Some(Msg::Choose(place, chosen))
+            Some(ComparePageMsg::Choose(place, chosen))
         });
         html! {
             <select key={place} class="side-choice" aria-label={t.t(Key::CompareChoose)} {onchange}>
@@ -381,9 +384,9 @@ impl ComparePage {
         let value = (self.side.place() * PLACES).round();
         let oninput = ctx.link().batch_callback(|e: InputEvent| {
             let place = e.target_dyn_into::<HtmlInputElement>()?.value_as_number();
-            Some(Msg::Place(place / PLACES))
+            Some(ComparePageMsg::Place(place / PLACES))
         });
-        let end = ctx.link().callback(|_: MouseEvent| Msg::End);
+        let end = ctx.link().callback(|_: MouseEvent| ComparePageMsg::End);
         html! {
             <footer class="side-foot">
                 <Controls {speed} past={self.side.place() > 0.0}>{ play_button(&self.texts, playing, "round primary play-button") }</Controls>
@@ -392,7 +395,7 @@ impl ComparePage {
                 <p class="mono" data-testid="side-time">{ time }</p>
                 <button type="button" class="btn" onclick={end}>{ t.t(Key::CompareEnd) }</button>
                 <button type="button" class="btn" aria-pressed={self.shows_results.to_string()}
-                    onclick={ctx.link().callback(|_| Msg::Results)}>{ t.t(Key::CompareResult) }</button>
+                    onclick={ctx.link().callback(|_| ComparePageMsg::Results)}>{ t.t(Key::CompareResult) }</button>
             </footer>
         }
     }

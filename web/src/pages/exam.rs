@@ -10,9 +10,9 @@ use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::initial_state::StateField;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::exam::answer::{Answer, Outcome};
+use zebu_lab_model::exam::answer::{ExamAnswer, RunOutcome};
 use zebu_lab_model::exam::fate::{Fate, ranges};
-use zebu_lab_model::exam::form::{Field, Form, FormEdit, MAX_PROPOSERS, PROTOCOLS, paxos};
+use zebu_lab_model::exam::form::{ExamField, Form, FormEdit, MAX_PROPOSERS, PROTOCOLS, paxos};
 use zebu_lab_model::exam::mistake::Mistakes;
 use zebu_lab_model::pictures::colours::epoch_class;
 use zebu_lab_model::settings::SERVERS;
@@ -24,12 +24,12 @@ use zebu_lab_model::texts::{Key, Texts};
 const SHORTEST_RANGE: usize = 5;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct ExamProps {
     pub form: Form,
 }
 
 #[component]
-pub fn Exam(Props { form }: &Props) -> Html {
+pub fn Exam(ExamProps { form }: &ExamProps) -> Html {
     let Lab { texts, send } = &use_lab();
     let t = &*Texts::about(texts.lang, form.protocol);
 
@@ -69,7 +69,7 @@ struct Fields<'a> {
     send: &'a Dispatch,
     form: &'a Form,
     mistakes: Option<&'a Mistakes>,
-    defaults: BTreeMap<(ServerId, Field), String>,
+    defaults: BTreeMap<(ServerId, ExamField), String>,
 }
 
 impl Fields<'_> {
@@ -106,7 +106,7 @@ impl Fields<'_> {
     /// These servers have the same fields.
     fn table(&self, ids: &[ServerId]) -> Html {
         let fields = ids.first().map_or_default(|id| self.form.fields(*id));
-        let role = if fields.contains(&Field::Value) { Key::ExamProposer } else { Key::ExamServer };
+        let role = if fields.contains(&ExamField::Value) { Key::ExamProposer } else { Key::ExamServer };
 
         html! {
             <table>
@@ -120,12 +120,12 @@ impl Fields<'_> {
         }
     }
 
-    fn rows(&self, id: ServerId, fields: &[Field]) -> Html {
-        let message = |field: Field| self.mistakes?.message(self.t, id, field);
+    fn rows(&self, id: ServerId, fields: &[ExamField]) -> Html {
+        let message = |field: ExamField| self.mistakes?.message(self.t, id, field);
         let label = |name: String| self.t.fill(Key::ExamFieldOf, &[("name", &name), ("id", &id)]);
-        let described = |field: Field| format!("exam-{}-{id}", field.name());
+        let described = |field: ExamField| format!("exam-{}-{id}", field.name());
 
-        let input = |field: Field| {
+        let input = |field: ExamField| {
             let oninput =
                 self.send.reform(move |event: InputEvent| Action::Exam(FormEdit::Type(id, field, value_at(&event))));
             let is_wrong = message(field).is_some();
@@ -136,7 +136,7 @@ impl Fields<'_> {
                     aria-invalid={is_wrong.to_string()} aria-describedby={is_wrong.then(|| described(field))}/></td>
             }
         };
-        let mistake = |field: &Field| {
+        let mistake = |field: &ExamField| {
             let (text, width) = (message(*field)?, (fields.len() + 1).to_string());
             Some(
                 html! { <tr><td></td><td class="exam-mistake" id={described(*field)} colspan={width}>{ text }</td></tr> },
@@ -156,7 +156,7 @@ impl Fields<'_> {
         }
     }
 
-    fn on_paste(&self, id: ServerId, field: Field) -> Callback<Event> {
+    fn on_paste(&self, id: ServerId, field: ExamField) -> Callback<Event> {
         let (form, send) = (self.form.clone(), self.send.clone());
         Callback::from(move |event: Event| {
             for change in form.spread(id, field, &pasted_text(&event).unwrap_or_default()) {
@@ -166,21 +166,21 @@ impl Fields<'_> {
         })
     }
 
-    fn name(&self, field: Field) -> String {
+    fn name(&self, field: ExamField) -> String {
         self.t.t(match field {
-            Field::Disk(StateField::Log) => Key::ExamFieldLog,
-            Field::Disk(StateField::Epoch) => Key::ExamFieldEpoch,
-            Field::Disk(StateField::Promised) => Key::ExamFieldPromised,
-            Field::Disk(StateField::Accepted) => Key::ExamFieldAccepted,
-            Field::Disk(StateField::Number) => Key::ExamFieldNumber,
-            Field::Disk(_) => return field.name().into(),
-            Field::Value => Key::ExamFieldValue,
+            ExamField::Disk(StateField::Log) => Key::ExamFieldLog,
+            ExamField::Disk(StateField::Epoch) => Key::ExamFieldEpoch,
+            ExamField::Disk(StateField::Promised) => Key::ExamFieldPromised,
+            ExamField::Disk(StateField::Accepted) => Key::ExamFieldAccepted,
+            ExamField::Disk(StateField::Number) => Key::ExamFieldNumber,
+            ExamField::Disk(_) => return field.name().into(),
+            ExamField::Value => Key::ExamFieldValue,
         })
     }
 }
 
-fn answer_card(t: &Texts, send: &Dispatch, answer: &Answer) -> Html {
-    let list = |outcomes: &[Outcome]| {
+fn answer_card(t: &Texts, send: &Dispatch, answer: &ExamAnswer) -> Html {
+    let list = |outcomes: &[RunOutcome]| {
         html! { <ul>{ for outcomes.iter().map(|outcome| outcome_row(t, send, answer, outcome)) }</ul> }
     };
 
@@ -201,7 +201,7 @@ fn answer_card(t: &Texts, send: &Dispatch, answer: &Answer) -> Html {
     }
 }
 
-fn fates(t: &Texts, answer: &Answer) -> Html {
+fn fates(t: &Texts, answer: &ExamAnswer) -> Html {
     let fates = answer.fates();
     let is_undecided = fates.iter().any(|(fate, _)| *fate != Fate::Committed);
 
@@ -225,7 +225,7 @@ fn fates(t: &Texts, answer: &Answer) -> Html {
     }
 }
 
-fn outcome_row(t: &Texts, send: &Dispatch, answer: &Answer, outcome: &Outcome) -> Html {
+fn outcome_row(t: &Texts, send: &Dispatch, answer: &ExamAnswer, outcome: &RunOutcome) -> Html {
     let (own, shown) = (answer.clone(), outcome.clone());
     let lesson = Callback::from(move |()| own.lesson(&shown));
     let (watch, edit) = (lesson.clone(), lesson);

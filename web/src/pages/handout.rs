@@ -7,7 +7,7 @@ use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::scenario::{Question, Run};
-use zebu_lab_model::handout::{self, Moment, Situation};
+use zebu_lab_model::handout::{self, HandoutSituation, Moment};
 use zebu_lab_model::history::driver::ScenarioOutcome;
 use zebu_lab_model::lessons::choices::shuffled;
 use zebu_lab_model::lessons::scenarios;
@@ -15,11 +15,11 @@ use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Lang, Texts};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct HandoutProps {
     pub name: String,
 }
 
-pub enum Msg {
+pub enum HandoutMsg {
     /// Show the answers, or hide them.
     Answers(bool),
     Language(Lang),
@@ -28,15 +28,15 @@ pub enum Msg {
 pub struct Handout {
     texts: Rc<Texts>,
     lesson: Option<Run>,
-    situation: Situation,
+    situation: HandoutSituation,
     moments: Vec<Moment>,
     outcome: Option<ScenarioOutcome>,
     answers: bool,
 }
 
 impl Component for Handout {
-    type Message = Msg;
-    type Properties = Props;
+    type Message = HandoutMsg;
+    type Properties = HandoutProps;
 
     fn create(ctx: &Context<Handout>) -> Handout {
         let lesson = scenarios::find(&ctx.props().name);
@@ -50,10 +50,10 @@ impl Component for Handout {
         page
     }
 
-    fn update(&mut self, ctx: &Context<Handout>, msg: Msg) -> bool {
+    fn update(&mut self, ctx: &Context<Handout>, msg: HandoutMsg) -> bool {
         match msg {
-            Msg::Answers(answers) => self.answers = answers,
-            Msg::Language(lang) => {
+            HandoutMsg::Answers(answers) => self.answers = answers,
+            HandoutMsg::Language(lang) => {
                 self.texts = Texts::load(lang);
                 (self.moments, self.outcome) = handout::moments(&ctx.props().name, lang);
                 self.situation = handout::situation(&ctx.props().name, lang);
@@ -127,13 +127,13 @@ impl Handout {
         let link = ctx.link();
         let other = t.lang.other();
         let toggle = link.batch_callback(|e: Event| {
-            e.target_dyn_into::<HtmlInputElement>().map(|field| Msg::Answers(field.checked()))
+            e.target_dyn_into::<HtmlInputElement>().map(|field| HandoutMsg::Answers(field.checked()))
         });
         html! {
             <nav class="handout-tools">
                 <button type="button" class="btn primary" onclick={Callback::from(|_: MouseEvent| browser::print())}>{ t.t(Key::HandoutPrint) }</button>
                 <label><input type="checkbox" checked={self.answers} onchange={toggle}/>{ t.t(Key::HandoutWithAnswers) }</label>
-                <button type="button" class="btn" lang={other.tag()} onclick={browser::texts::switch(other, link.callback(Msg::Language))}>{ t.t(Key::HeadLang) }</button>
+                <button type="button" class="btn" lang={other.tag()} onclick={browser::texts::switch(other, link.callback(HandoutMsg::Language))}>{ t.t(Key::HeadLang) }</button>
                 <a class="btn" href={Route::lesson(&ctx.props().name, None).to_string()}>{ t.t(Key::HandoutLesson) }</a>
             </nav>
         }

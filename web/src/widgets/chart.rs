@@ -3,7 +3,7 @@
 use std::ops::Range;
 use web_sys::{Element, HtmlInputElement};
 use yew::prelude::*;
-use zebu_lab_model::charts::{Chart, Series, TimeAxis, Tone, round_step};
+use zebu_lab_model::charts::{Chart, ChartTone, Series, TimeAxis, round_step};
 
 /// So many presses of an arrow key cross any chart.
 const MAX_KEY_STEPS: u64 = 120;
@@ -39,9 +39,9 @@ fn row(series: &Series, axis: &TimeAxis, pick: &Callback<u64>) -> Html {
         html! { <i class="chart-unknown" {style}></i> }
     };
     let class = match series.tone {
-        Tone::Good => "chart-good",
-        Tone::Neutral => "chart-neutral",
-        Tone::Bad => "chart-bad",
+        ChartTone::Good => "chart-good",
+        ChartTone::Neutral => "chart-neutral",
+        ChartTone::Bad => "chart-bad",
     };
     html! {
         <div class="chart-row" data-series={series.key}>

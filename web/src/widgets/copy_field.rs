@@ -7,7 +7,7 @@ use yew::prelude::*;
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct CopyFieldProps {
     pub label: String,
     pub value: String,
     /// The most important one of a dialog.
@@ -18,7 +18,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn CopyField(Props { label, value, primary, testid }: &Props) -> Html {
+pub fn CopyField(CopyFieldProps { label, value, primary, testid }: &CopyFieldProps) -> Html {
     let t = &use_lab().texts;
     let (field, copied) = (use_node_ref(), use_state(|| false));
     let copy = {

@@ -8,7 +8,7 @@ use zebu_lab_model::sharing::links::{self, Reach, reach};
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct EmbeddingProps {
     pub page: String,
     /// What opens this moment: the text after `#`.
     pub moment: String,
@@ -18,7 +18,7 @@ pub struct Props {
 
 /// What to paste into a page.
 #[component]
-pub fn Embedding(Props { page, moment, scenario }: &Props) -> Html {
+pub fn Embedding(EmbeddingProps { page, moment, scenario }: &EmbeddingProps) -> Html {
     let t = &use_lab().texts;
     let reach = reach(page);
     // The address of a file means nothing elsewhere, but its name does, if the file is beside the page.

@@ -27,7 +27,7 @@ pub enum Section {
 
 /// Properties of [`Header`] and [`HeaderWithDialogs`].
 #[derive(Properties, Clone, PartialEq)]
-pub struct Props {
+pub struct HeaderProps {
     pub section: Section,
     /// What is shown.
     pub title: String,
@@ -38,7 +38,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Header(Props { section, title, is_classroom, is_over_course }: &Props) -> Html {
+pub fn Header(HeaderProps { section, title, is_classroom, is_over_course }: &HeaderProps) -> Html {
     let t = use_lab().texts;
     let open = |dialog| Action::Open(Some(dialog));
     let current = if *is_over_course { Section::Lessons } else { *section };
@@ -129,7 +129,7 @@ fn HeadMenu(&MenuProps { section, is_classroom }: &MenuProps) -> Html {
 
 /// The top bar of a page other than the lab. What is chosen in it or in its dialogs opens the lab.
 #[component]
-pub fn HeaderWithDialogs(props: &Props) -> Html {
+pub fn HeaderWithDialogs(props: &HeaderProps) -> Html {
     let Lab { texts, send: page } = use_lab();
     let dialog = use_state(|| None);
     let show = dialog.setter();

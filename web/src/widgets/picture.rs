@@ -11,12 +11,12 @@ use zebu_lab_model::drawing::overlap;
 use zebu_lab_model::drawing::{Anchor, Drawing, Group, Shape, ShapeKind, glide};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::stage::Stage;
-use zebu_lab_model::pictures::stage::traffic::{Playhead, Traffic};
+use zebu_lab_model::pictures::stage::traffic::{DrawnMoment, Traffic};
 
 const SVG: Option<&str> = Some("http://www.w3.org/2000/svg");
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct PictureProps {
     pub drawing: Drawing,
     /// Whether it moves to this drawing. After a jump in time, and with reduced motion, it changes at once.
     #[prop_or_default]
@@ -27,10 +27,10 @@ pub struct Props {
 }
 
 /// The page sets it in every frame. So messages move although the page isn't rendered.
-pub type SharedPlayhead = Rc<Cell<Playhead>>;
+pub type SharedPlayhead = Rc<Cell<DrawnMoment>>;
 
-impl Props {
-    fn playhead(&self) -> Playhead {
+impl PictureProps {
+    fn playhead(&self) -> DrawnMoment {
         self.traffic.as_ref().map_or_default(|(_, playhead)| playhead.get())
     }
 
@@ -50,7 +50,7 @@ pub struct Picture {
     shown: Rc<Group>,
     /// What it moves towards, and the instant of that.
     target: Rc<Group>,
-    playhead: Playhead,
+    playhead: DrawnMoment,
     /// Runs only while something can move.
     frames: Option<FrameLoop>,
 }
@@ -78,7 +78,7 @@ impl Picture {
 impl Component for Picture {
     /// A frame, at this time of the browser in milliseconds.
     type Message = f64;
-    type Properties = Props;
+    type Properties = PictureProps;
 
     fn create(ctx: &Context<Picture>) -> Picture {
         let target = ctx.props().target();
@@ -87,8 +87,8 @@ impl Component for Picture {
         picture
     }
 
-    fn changed(&mut self, ctx: &Context<Picture>, before: &Props) -> bool {
-        let Props { drawing, glides, .. } = ctx.props();
+    fn changed(&mut self, ctx: &Context<Picture>, before: &PictureProps) -> bool {
+        let PictureProps { drawing, glides, .. } = ctx.props();
         let is_same_picture = drawing.size == before.drawing.size && drawing.root.key == self.shown.key;
 
         self.target = ctx.props().target();

@@ -7,7 +7,7 @@ use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::{Key, Texts};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct ControlsProps {
     pub speed: String,
     /// There is something before this moment.
     pub past: bool,
@@ -16,7 +16,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Controls(Props { speed, past, children }: &Props) -> Html {
+pub fn Controls(ControlsProps { speed, past, children }: &ControlsProps) -> Html {
     let t = &use_lab().texts;
     html! {
         <div class="steppers">

@@ -8,7 +8,7 @@ use zebu_lab_model::sharing::qr_code::{self, Code};
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct QrCodeProps {
     pub page: String,
     /// What opens this moment: the text after `#`.
     pub moment: String,
@@ -18,7 +18,7 @@ pub struct Props {
 
 /// The QR code. If the link is too long for one, it explains that and offers the link of the lesson.
 #[component]
-pub fn QrCode(Props { page, moment, lesson }: &Props) -> Html {
+pub fn QrCode(QrCodeProps { page, moment, lesson }: &QrCodeProps) -> Html {
     let t = &use_lab().texts;
     let large = use_state(|| false);
     let reach = reach(page);

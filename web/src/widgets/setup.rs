@@ -15,7 +15,7 @@ use zebu_lab_model::texts::captions::rule_key;
 use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct SetupProps {
     /// What the world is made of now.
     pub spec: WorldSpec,
     /// The bug that its servers have.
@@ -30,7 +30,7 @@ fn chosen_mistake(list: &NodeRef) -> (Option<BrokenRule>, Option<PublishedBug>) 
 }
 
 #[component]
-pub fn Setup(Props { spec, bug }: &Props) -> Html {
+pub fn Setup(SetupProps { spec, bug }: &SetupProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let (servers, observers, seed, rule) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
     let (protocol, reconfig) = (use_node_ref(), use_node_ref());

@@ -23,9 +23,9 @@ const PART_TIMEOUT: Duration = Duration::from_secs(3600);
 /// Selects what to measure.
 #[derive(Debug, clap::Args)]
 #[group(id = "bench")]
-pub struct Args {
+pub struct BenchArgs {
     #[command(flatten)]
-    tasks: task::Args,
+    tasks: task::TaskArgs,
     /// Show where Zebu's servers spend their CPU time, by thread and by function, instead of comparing them.
     #[arg(long, conflicts_with = "only")]
     profile: bool,
@@ -38,7 +38,7 @@ pub struct Args {
 ///
 /// # Errors
 /// `--only` names an unknown task.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub fn run(args: &BenchArgs) -> Result<ExitCode> {
     if args.floors {
         floors::require();
     }

@@ -38,7 +38,7 @@ const OBSERVER: Ensemble = Ensemble { name: "observer", first_observer: 3, has_t
 const OVER_TLS: Ensemble = Ensemble { name: "tls", has_tls: true, ..VOTERS };
 
 /// The server software under test.
-enum System<'a> {
+enum ServerSoftware<'a> {
     Apache(&'a setup::Apache),
     Zebu(&'a Path),
 }
@@ -67,7 +67,7 @@ pub fn over_tls(progress: &ProgressLine) -> Result<Outcome> {
     let zebu = zebu(progress)?;
     let suite = Suite::set_up(progress)?;
     let dir = test_dir("kazoo-tls")?;
-    let report = suite.run_with_retry(&System::Zebu(&zebu), OVER_TLS, &dir, progress)?;
+    let report = suite.run_with_retry(&ServerSoftware::Zebu(&zebu), OVER_TLS, &dir, progress)?;
     outcome_of(&report, format!("{}\nfailed: {}\n", report.summary(), report.failed().join(", ")), &dir)
 }
 
@@ -92,7 +92,7 @@ fn compare_with_apache(ensemble: Ensemble, progress: &ProgressLine) -> Result<Ou
     let suite = Suite::set_up(progress)?;
     let dir = test_dir("kazoo-suite")?;
     let baseline = suite.baseline(&apache, ensemble, &dir, progress)?;
-    let found = suite.run_with_retry(&System::Zebu(&zebu), ensemble, &dir, progress)?;
+    let found = suite.run_with_retry(&ServerSoftware::Zebu(&zebu), ensemble, &dir, progress)?;
     let difference = report::compare(&baseline, &found, &differences()?);
 
     let mut output = format!("Apache {}: {}\nZebu: {}\n", apache.version, baseline.summary(), found.summary());
@@ -169,7 +169,7 @@ impl Suite {
             return Report::parse(&text)
                 .with_context(|| format!("{} is damaged; delete it and try again", saved.display()));
         }
-        let report = self.run_with_retry(&System::Apache(apache), ensemble, dir, progress)?;
+        let report = self.run_with_retry(&ServerSoftware::Apache(apache), ensemble, dir, progress)?;
         fs::write(&saved, report.text()).with_context(|| format!("can't write {}", saved.display()))?;
         Ok(report)
     }
@@ -178,7 +178,7 @@ impl Suite {
     /// be enough on a busy machine with any server. The names of tests that needed the second run are printed.
     fn run_with_retry(
         &self,
-        system: &System<'_>,
+        system: &ServerSoftware<'_>,
         ensemble: Ensemble,
         dir: &Path,
         progress: &ProgressLine,
@@ -201,7 +201,7 @@ impl Suite {
     /// Runs tests and returns their results and the output of pytest.
     fn run(
         &self,
-        system: &System<'_>,
+        system: &ServerSoftware<'_>,
         ensemble: Ensemble,
         tests: &[String],
         dir: &Path,
@@ -224,10 +224,10 @@ impl Suite {
         command.env("ZOOKEEPER_OBSERVER_START_ID", ensemble.first_observer.to_string());
         command.env("ZOOKEEPER_PORT_OFFSET", ports::free_range()?.to_string());
         match system {
-            System::Apache(apache) => {
+            ServerSoftware::Apache(apache) => {
                 command.env("ZOOKEEPER_CLASSPATH", &apache.class_path);
             }
-            System::Zebu(program) => {
+            ServerSoftware::Zebu(program) => {
                 let before = [here.join("bin"), self.python.parent().unwrap_or(&here).to_owned()];
                 let path = std::env::var_os("PATH").unwrap_or_default();
                 let path = std::env::join_paths(before.into_iter().chain(std::env::split_paths(&path)))?;
@@ -245,7 +245,7 @@ impl Suite {
     }
 }
 
-impl System<'_> {
+impl ServerSoftware<'_> {
     fn name(&self) -> &'static str {
         match self {
             Self::Apache(_) => "Apache",

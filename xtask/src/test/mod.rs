@@ -155,7 +155,7 @@ const QUICK: &[Task] = &[
 #[group(id = "test")]
 pub struct Args {
     #[command(flatten)]
-    tasks: task::Args,
+    tasks: task::TaskArgs,
     /// Also run the lints and the slow tests.
     #[arg(long, group = "tier")]
     all: bool,

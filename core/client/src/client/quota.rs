@@ -4,7 +4,7 @@
 use alloc::format;
 use alloc::string::String;
 use zebu_protocol::tree::path;
-pub use zebu_protocol::tree::quota::{LIMITS, Limits, STATS};
+pub use zebu_protocol::tree::quota::{LIMITS, QuotaLimits, STATS};
 
 /// The znode that contains the quota of `of`.
 pub fn node(of: &str) -> String {
@@ -21,10 +21,10 @@ mod tests {
     use super::*;
     use alloc::string::ToString;
 
-    fn track(count: i64, bytes: i64, count_hard: i64, bytes_hard: i64) -> Limits {
+    fn track(count: i64, bytes: i64, count_hard: i64, bytes_hard: i64) -> QuotaLimits {
         let limit = |n: i64| (n >= 0).then_some(n);
         let (count, bytes) = (limit(count), limit(bytes));
-        Limits { count, bytes, count_hard: limit(count_hard), bytes_hard: limit(bytes_hard) }
+        QuotaLimits { count, bytes, count_hard: limit(count_hard), bytes_hard: limit(bytes_hard) }
     }
 
     #[test]
@@ -42,10 +42,10 @@ mod tests {
                 track(1, 2, 7, -1),
                 "count=1,bytes=2=;byteHardLimit=-1;countHardLimit=7",
             ),
-            ("", Limits::default(), "count=-1,bytes=-1"),
-            ("count=x,bytes,,=;=", Limits::default(), "count=-1,bytes=-1"),
+            ("", QuotaLimits::default(), "count=-1,bytes=-1"),
+            ("count=x,bytes,,=;=", QuotaLimits::default(), "count=-1,bytes=-1"),
         ] {
-            assert_eq!(Limits::parse(text.as_bytes()), want, "{text:?}");
+            assert_eq!(QuotaLimits::parse(text.as_bytes()), want, "{text:?}");
             assert_eq!(want.to_string(), shown, "{text:?}");
         }
     }

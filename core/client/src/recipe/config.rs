@@ -13,7 +13,7 @@ use zebu_protocol::id::Zxid;
 use zebu_protocol::wire::client::{Request, Response, WatcherEvent};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-enum Phase {
+enum ConfigPhase {
     Read,
     /// The znode doesn't exist yet. Sets a watch for its creation.
     Exists,
@@ -24,7 +24,7 @@ enum Phase {
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Config {
     path: String,
-    phase: Phase,
+    phase: ConfigPhase,
     /// The value that the application has, with the zxid of its change.
     known: Option<(Zxid, String)>,
     reported_missing: bool,
@@ -33,7 +33,13 @@ pub(super) struct Config {
 
 impl Config {
     pub fn new(spec: &Spec) -> Config {
-        Config { path: spec.path.clone(), phase: Phase::Read, known: None, reported_missing: false, stopping: false }
+        Config {
+            path: spec.path.clone(),
+            phase: ConfigPhase::Read,
+            known: None,
+            reported_missing: false,
+            stopping: false,
+        }
     }
 }
 
@@ -44,44 +50,44 @@ impl Machine for Config {
                 ctx.end(Event::Released);
                 None
             }
-            Phase::Read => Some(Request::GetData { path: self.path.clone(), watch: true }),
-            Phase::Exists => Some(Request::Exists { path: self.path.clone(), watch: true }),
-            Phase::Watch => None,
+            ConfigPhase::Read => Some(Request::GetData { path: self.path.clone(), watch: true }),
+            ConfigPhase::Exists => Some(Request::Exists { path: self.path.clone(), watch: true }),
+            ConfigPhase::Watch => None,
         }
     }
 
     fn on_answer(&mut self, ctx: &mut Context, answer: Result<(Zxid, Response), ZkError>) {
         match (self.phase, answer) {
-            (Phase::Read, Ok((_, Response::Data(data, stat)))) => {
-                self.phase = Phase::Watch;
+            (ConfigPhase::Read, Ok((_, Response::Data(data, stat)))) => {
+                self.phase = ConfigPhase::Watch;
                 self.reported_missing = false;
                 if self.known.as_ref().is_none_or(|(mzxid, _)| *mzxid != stat.mzxid) {
                     self.known = Some((stat.mzxid, znode::text(data.as_ref())));
                     ctx.emit(Event::Value { data: Some(data.unwrap_or_default()), version: stat.version });
                 }
             }
-            (Phase::Read, Err(ZkError::NoNode)) => self.phase = Phase::Exists,
-            (Phase::Exists, Err(ZkError::NoNode)) => {
-                self.phase = Phase::Watch;
+            (ConfigPhase::Read, Err(ZkError::NoNode)) => self.phase = ConfigPhase::Exists,
+            (ConfigPhase::Exists, Err(ZkError::NoNode)) => {
+                self.phase = ConfigPhase::Watch;
                 self.known = None;
                 if !core::mem::replace(&mut self.reported_missing, true) {
                     ctx.emit(Event::Value { data: None, version: -1 });
                 }
             }
             // It was created between the two requests.
-            (Phase::Exists, Ok(_)) => self.phase = Phase::Read,
+            (ConfigPhase::Exists, Ok(_)) => self.phase = ConfigPhase::Read,
             (_, Err(error)) => ctx.fail(error),
             (_, Ok(_)) => ctx.fail(ZkError::MarshallingError),
         }
     }
 
     fn on_no_answer(&mut self, _: &mut Context) {
-        self.phase = Phase::Read;
+        self.phase = ConfigPhase::Read;
     }
 
     fn on_watch(&mut self, _: &mut Context, event: &WatcherEvent) {
-        if *event.path == *self.path && self.phase == Phase::Watch {
-            self.phase = Phase::Read;
+        if *event.path == *self.path && self.phase == ConfigPhase::Watch {
+            self.phase = ConfigPhase::Read;
         }
     }
 
@@ -90,7 +96,7 @@ impl Machine for Config {
     }
 
     fn on_session_end(&mut self, _: &mut Context) {
-        self.phase = Phase::Read;
+        self.phase = ConfigPhase::Read;
     }
 
     fn holds(&self) -> bool {
@@ -98,7 +104,7 @@ impl Machine for Config {
     }
 
     fn state(&self) -> State {
-        if self.phase == Phase::Watch { State::Watching } else { State::Trying }
+        if self.phase == ConfigPhase::Watch { State::Watching } else { State::Trying }
     }
 
     fn details(&self) -> Option<String> {

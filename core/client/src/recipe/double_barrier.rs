@@ -22,7 +22,7 @@ use zebu_protocol::wire::op::CreateMode;
 const READY: &str = "ready";
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-enum Phase {
+enum DoubleBarrierPhase {
     /// Lists the znodes: is a round in progress, or is `ready` left over from a crash?
     First,
     /// A round is in progress: lists again, with a watch. A watch on `ready` would not fire if the last client crashes.
@@ -63,7 +63,7 @@ pub(super) struct DoubleBarrier {
     count: usize,
     /// The name of our znode.
     name: Option<String>,
-    phase: Phase,
+    phase: DoubleBarrierPhase,
     /// Our znode exists, as far as we know.
     here: bool,
     /// The znodes of the clients that are there.
@@ -83,7 +83,7 @@ impl DoubleBarrier {
             me: me.into(),
             count: spec.count().unwrap_or(1),
             name: None,
-            phase: Phase::First,
+            phase: DoubleBarrierPhase::First,
             here: false,
             there: Vec::new(),
             reported_waiting: false,
@@ -102,7 +102,7 @@ impl DoubleBarrier {
     }
 
     fn enter(&mut self, ctx: &mut Context) {
-        self.phase = Phase::In;
+        self.phase = DoubleBarrierPhase::In;
         self.entered = true;
         ctx.emit(Event::Entered);
     }
@@ -116,10 +116,12 @@ impl DoubleBarrier {
         let others = || names.iter().filter(|name| *name != own);
         match (names.iter().any(|name| name == own), names.first(), others().next_back()) {
             (false, None, _) => ctx.end(Event::Exited),
-            (true, _, None) => self.phase = Phase::Last,
-            (true, Some(first), Some(highest)) if first == own => self.phase = Phase::Watch(highest.clone()),
-            (true, ..) => self.phase = Phase::Go,
-            (false, Some(first), _) => self.phase = Phase::Watch(first.clone()),
+            (true, _, None) => self.phase = DoubleBarrierPhase::Last,
+            (true, Some(first), Some(highest)) if first == own => {
+                self.phase = DoubleBarrierPhase::Watch(highest.clone())
+            }
+            (true, ..) => self.phase = DoubleBarrierPhase::Go,
+            (false, Some(first), _) => self.phase = DoubleBarrierPhase::Watch(first.clone()),
         }
     }
 }
@@ -128,18 +130,18 @@ impl Machine for DoubleBarrier {
     fn next_request(&mut self, ctx: &mut Context) -> Option<Request> {
         let out = matches!(
             self.phase,
-            Phase::Look
-                | Phase::Watch(_)
-                | Phase::WaitGone
-                | Phase::Go
-                | Phase::Last
-                | Phase::LastAlone
-                | Phase::GiveUp
+            DoubleBarrierPhase::Look
+                | DoubleBarrierPhase::Watch(_)
+                | DoubleBarrierPhase::WaitGone
+                | DoubleBarrierPhase::Go
+                | DoubleBarrierPhase::Last
+                | DoubleBarrierPhase::LastAlone
+                | DoubleBarrierPhase::GiveUp
         );
         if self.stopping && !out {
             match self.phase {
-                Phase::In => self.phase = Phase::Look,
-                _ if self.name.is_some() => self.phase = Phase::GiveUp,
+                DoubleBarrierPhase::In => self.phase = DoubleBarrierPhase::Look,
+                _ if self.name.is_some() => self.phase = DoubleBarrierPhase::GiveUp,
                 _ => {
                     ctx.end(Event::Exited);
                     return None;
@@ -147,87 +149,98 @@ impl Machine for DoubleBarrier {
             }
         }
         match &self.phase {
-            Phase::First | Phase::Occupied | Phase::Count | Phase::Look => {
-                Some(Request::GetChildren { path: self.dir.clone(), watch: self.phase == Phase::Occupied })
+            DoubleBarrierPhase::First
+            | DoubleBarrierPhase::Occupied
+            | DoubleBarrierPhase::Count
+            | DoubleBarrierPhase::Look => {
+                Some(Request::GetChildren { path: self.dir.clone(), watch: self.phase == DoubleBarrierPhase::Occupied })
             }
-            Phase::Clean => Some(znode::delete(self.path(READY))),
-            Phase::Enter => {
+            DoubleBarrierPhase::Clean => Some(znode::delete(self.path(READY))),
+            DoubleBarrierPhase::Enter => {
                 let me = self.me.clone();
                 let name = self.name.get_or_insert_with(|| format!("{me}-{}", ctx.guid())).clone();
                 Some(znode::create(self.path(&name), &self.me, CreateMode::Ephemeral))
             }
-            Phase::Ready => {
+            DoubleBarrierPhase::Ready => {
                 self.changed = false;
                 Some(Request::Exists { path: self.path(READY), watch: true })
             }
             // Only if all clients that were counted are still there.
-            Phase::Complete => {
+            DoubleBarrierPhase::Complete => {
                 let checks = self.there.iter().map(|name| Request::Check { path: self.path(name), version: -1 });
                 let ready = znode::create(self.path(READY), "", CreateMode::Persistent);
                 Some(Request::Multi { ops: checks.chain([ready]).collect() })
             }
             // Creating `ready` for a moment fails if it exists: then we have entered.
-            Phase::GiveUp => {
+            DoubleBarrierPhase::GiveUp => {
                 let ready = znode::create(self.path(READY), "", CreateMode::Persistent);
                 let away = [READY, self.own()].map(|name| znode::delete(self.path(name)));
                 Some(Request::Multi { ops: [ready].into_iter().chain(away).collect() })
             }
-            Phase::Watch(name) => Some(Request::GetData { path: self.path(name), watch: true }),
-            Phase::Go | Phase::LastAlone => Some(znode::delete(self.path(self.own()))),
-            Phase::Last => {
+            DoubleBarrierPhase::Watch(name) => Some(Request::GetData { path: self.path(name), watch: true }),
+            DoubleBarrierPhase::Go | DoubleBarrierPhase::LastAlone => Some(znode::delete(self.path(self.own()))),
+            DoubleBarrierPhase::Last => {
                 Some(Request::Multi { ops: [self.own(), READY].map(|name| znode::delete(self.path(name))).into() })
             }
-            Phase::WaitRound | Phase::WaitReady | Phase::In | Phase::WaitGone => None,
+            DoubleBarrierPhase::WaitRound
+            | DoubleBarrierPhase::WaitReady
+            | DoubleBarrierPhase::In
+            | DoubleBarrierPhase::WaitGone => None,
         }
     }
 
     fn on_answer(&mut self, ctx: &mut Context, answer: Result<(Zxid, Response), ZkError>) {
         match (self.phase.clone(), answer) {
-            (Phase::First | Phase::Occupied, Ok((_, Response::Children(names)))) => {
+            (DoubleBarrierPhase::First | DoubleBarrierPhase::Occupied, Ok((_, Response::Children(names)))) => {
                 self.phase = match (names.iter().any(|name| name == READY), names.len()) {
-                    (false, _) => Phase::Enter,
-                    (true, 1) => Phase::Clean,
-                    (true, _) if self.phase == Phase::First => Phase::Occupied,
-                    (true, _) => Phase::WaitRound,
+                    (false, _) => DoubleBarrierPhase::Enter,
+                    (true, 1) => DoubleBarrierPhase::Clean,
+                    (true, _) if self.phase == DoubleBarrierPhase::First => DoubleBarrierPhase::Occupied,
+                    (true, _) => DoubleBarrierPhase::WaitRound,
                 };
             }
-            (Phase::First | Phase::Occupied | Phase::Enter, Err(ZkError::NoNode)) => {
-                self.phase = Phase::Enter;
+            (
+                DoubleBarrierPhase::First | DoubleBarrierPhase::Occupied | DoubleBarrierPhase::Enter,
+                Err(ZkError::NoNode),
+            ) => {
+                self.phase = DoubleBarrierPhase::Enter;
                 ctx.create_missing(&self.dir);
             }
-            (Phase::Clean, Ok(_) | Err(ZkError::NoNode)) => self.phase = Phase::Enter,
-            (Phase::Enter, Ok(_) | Err(ZkError::NodeExists)) => {
+            (DoubleBarrierPhase::Clean, Ok(_) | Err(ZkError::NoNode)) => self.phase = DoubleBarrierPhase::Enter,
+            (DoubleBarrierPhase::Enter, Ok(_) | Err(ZkError::NodeExists)) => {
                 self.here = true;
-                self.phase = Phase::Ready;
+                self.phase = DoubleBarrierPhase::Ready;
             }
-            (Phase::Ready, Ok(_)) => self.enter(ctx),
-            (Phase::Ready, Err(ZkError::NoNode)) => self.phase = Phase::Count,
-            (Phase::Count, Ok((_, Response::Children(mut names)))) => {
+            (DoubleBarrierPhase::Ready, Ok(_)) => self.enter(ctx),
+            (DoubleBarrierPhase::Ready, Err(ZkError::NoNode)) => self.phase = DoubleBarrierPhase::Count,
+            (DoubleBarrierPhase::Count, Ok((_, Response::Children(mut names)))) => {
                 names.retain(|name| name != READY);
                 let there = names.len();
                 self.there = names;
                 self.phase = match there {
-                    _ if self.changed => Phase::Ready,
-                    enough if enough >= self.count => Phase::Complete,
-                    _ => Phase::WaitReady,
+                    _ if self.changed => DoubleBarrierPhase::Ready,
+                    enough if enough >= self.count => DoubleBarrierPhase::Complete,
+                    _ => DoubleBarrierPhase::WaitReady,
                 };
-                if self.phase == Phase::WaitReady && !core::mem::replace(&mut self.reported_waiting, true) {
+                if self.phase == DoubleBarrierPhase::WaitReady && !core::mem::replace(&mut self.reported_waiting, true)
+                {
                     ctx.emit(Event::Waiting { on: format!("{there} / {}", self.count) });
                 }
             }
             // A client that was counted is gone. The others wait for one more, and so do we.
-            (Phase::Complete, Err(ZkError::NoNode)) => self.phase = Phase::Ready,
-            (Phase::GiveUp, Err(ZkError::NodeExists)) => self.enter(ctx),
-            (Phase::Complete, Ok(_) | Err(ZkError::NodeExists)) => self.enter(ctx),
-            (Phase::Look, Ok((_, Response::Children(names)))) => self.look(ctx, names),
-            (Phase::Look, Err(ZkError::NoNode)) => ctx.end(Event::Exited),
-            (Phase::Watch(_), Ok(_)) => self.phase = Phase::WaitGone,
-            (Phase::Watch(_), Err(ZkError::NoNode)) | (Phase::Go, Ok(_) | Err(ZkError::NoNode)) => {
-                self.phase = Phase::Look;
+            (DoubleBarrierPhase::Complete, Err(ZkError::NoNode)) => self.phase = DoubleBarrierPhase::Ready,
+            (DoubleBarrierPhase::GiveUp, Err(ZkError::NodeExists)) => self.enter(ctx),
+            (DoubleBarrierPhase::Complete, Ok(_) | Err(ZkError::NodeExists)) => self.enter(ctx),
+            (DoubleBarrierPhase::Look, Ok((_, Response::Children(names)))) => self.look(ctx, names),
+            (DoubleBarrierPhase::Look, Err(ZkError::NoNode)) => ctx.end(Event::Exited),
+            (DoubleBarrierPhase::Watch(_), Ok(_)) => self.phase = DoubleBarrierPhase::WaitGone,
+            (DoubleBarrierPhase::Watch(_), Err(ZkError::NoNode))
+            | (DoubleBarrierPhase::Go, Ok(_) | Err(ZkError::NoNode)) => {
+                self.phase = DoubleBarrierPhase::Look;
             }
-            (Phase::Last, Ok(_)) => ctx.end(Event::Exited),
-            (Phase::Last, Err(ZkError::NoNode)) => self.phase = Phase::LastAlone,
-            (Phase::LastAlone | Phase::GiveUp, Ok(_) | Err(ZkError::NoNode)) => {
+            (DoubleBarrierPhase::Last, Ok(_)) => ctx.end(Event::Exited),
+            (DoubleBarrierPhase::Last, Err(ZkError::NoNode)) => self.phase = DoubleBarrierPhase::LastAlone,
+            (DoubleBarrierPhase::LastAlone | DoubleBarrierPhase::GiveUp, Ok(_) | Err(ZkError::NoNode)) => {
                 self.here = false;
                 ctx.end(Event::Exited);
             }
@@ -239,18 +252,18 @@ impl Machine for DoubleBarrier {
     fn on_no_answer(&mut self, _: &mut Context) {
         // These requests can be repeated. The answer shows what was done already.
         match self.phase {
-            Phase::Watch(_) | Phase::Last => self.phase = Phase::Look,
-            Phase::Count | Phase::Complete => self.phase = Phase::Ready,
+            DoubleBarrierPhase::Watch(_) | DoubleBarrierPhase::Last => self.phase = DoubleBarrierPhase::Look,
+            DoubleBarrierPhase::Count | DoubleBarrierPhase::Complete => self.phase = DoubleBarrierPhase::Ready,
             _ => {}
         }
     }
 
     fn on_watch(&mut self, _: &mut Context, event: &WatcherEvent) {
         match self.phase {
-            Phase::WaitReady if *event.path == *self.path(READY) => self.phase = Phase::Ready,
-            Phase::Count if *event.path == *self.path(READY) => self.changed = true,
-            Phase::WaitRound => self.phase = Phase::First,
-            Phase::WaitGone => self.phase = Phase::Look,
+            DoubleBarrierPhase::WaitReady if *event.path == *self.path(READY) => self.phase = DoubleBarrierPhase::Ready,
+            DoubleBarrierPhase::Count if *event.path == *self.path(READY) => self.changed = true,
+            DoubleBarrierPhase::WaitRound => self.phase = DoubleBarrierPhase::First,
+            DoubleBarrierPhase::WaitGone => self.phase = DoubleBarrierPhase::Look,
             _ => {}
         }
     }
@@ -260,7 +273,7 @@ impl Machine for DoubleBarrier {
     }
 
     fn on_session_uncertain(&mut self, _: &mut Context) {
-        self.phase = Phase::Enter;
+        self.phase = DoubleBarrierPhase::Enter;
     }
 
     /// A client that had entered can't return to its round, and has not left it with the others. One that had not
@@ -273,24 +286,24 @@ impl Machine for DoubleBarrier {
         self.name = None;
         self.here = false;
         self.reported_waiting = false;
-        self.phase = Phase::First;
+        self.phase = DoubleBarrierPhase::First;
     }
 
     fn holds(&self) -> bool {
-        self.phase == Phase::In
+        self.phase == DoubleBarrierPhase::In
     }
 
     fn state(&self) -> State {
         match self.phase {
-            Phase::First
-            | Phase::Occupied
-            | Phase::Clean
-            | Phase::Enter
-            | Phase::Ready
-            | Phase::Count
-            | Phase::Complete => State::Trying,
-            Phase::WaitReady | Phase::WaitRound => State::Waiting,
-            Phase::In => State::Holding,
+            DoubleBarrierPhase::First
+            | DoubleBarrierPhase::Occupied
+            | DoubleBarrierPhase::Clean
+            | DoubleBarrierPhase::Enter
+            | DoubleBarrierPhase::Ready
+            | DoubleBarrierPhase::Count
+            | DoubleBarrierPhase::Complete => State::Trying,
+            DoubleBarrierPhase::WaitReady | DoubleBarrierPhase::WaitRound => State::Waiting,
+            DoubleBarrierPhase::In => State::Holding,
             _ => State::Leaving,
         }
     }

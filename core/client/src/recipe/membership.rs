@@ -16,7 +16,7 @@ use zebu_protocol::wire::client::{Request, Response, WatcherEvent};
 use zebu_protocol::wire::op::CreateMode;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-enum Phase {
+enum MembershipPhase {
     Join,
     /// Our name is taken: by us, or by an earlier session that will expire.
     Whose,
@@ -33,7 +33,7 @@ pub(super) struct Membership {
     dir: String,
     /// Our name; `None` if this client only watches.
     name: Option<String>,
-    phase: Phase,
+    phase: MembershipPhase,
     joined: bool,
     names: Vec<String>,
     known: bool,
@@ -44,7 +44,7 @@ impl Membership {
     /// A member of the group.
     pub fn member(spec: &Spec, me: &str) -> Membership {
         let name = spec.words.first().cloned().unwrap_or_else(|| me.into());
-        Membership { name: Some(name), phase: Phase::Join, ..Membership::observer(spec) }
+        Membership { name: Some(name), phase: MembershipPhase::Join, ..Membership::observer(spec) }
     }
 
     /// A client that only watches the group.
@@ -52,7 +52,7 @@ impl Membership {
         Membership {
             dir: spec.path.clone(),
             name: None,
-            phase: Phase::List,
+            phase: MembershipPhase::List,
             joined: false,
             names: Vec::new(),
             known: false,
@@ -60,8 +60,8 @@ impl Membership {
         }
     }
 
-    fn first(&self) -> Phase {
-        if self.name.is_some() { Phase::Join } else { Phase::List }
+    fn first(&self) -> MembershipPhase {
+        if self.name.is_some() { MembershipPhase::Join } else { MembershipPhase::List }
     }
 
     fn own(&self) -> String {
@@ -71,44 +71,44 @@ impl Membership {
 
 impl Machine for Membership {
     fn next_request(&mut self, ctx: &mut Context) -> Option<Request> {
-        if self.stopping && self.phase != Phase::Leave {
-            if !self.joined && self.phase != Phase::Whose {
+        if self.stopping && self.phase != MembershipPhase::Leave {
+            if !self.joined && self.phase != MembershipPhase::Whose {
                 ctx.end(Event::Exited);
                 return None;
             }
             if self.joined {
-                self.phase = Phase::Leave;
+                self.phase = MembershipPhase::Leave;
             }
         }
         match self.phase {
-            Phase::Join => Some(znode::create(self.own(), "", CreateMode::Ephemeral)),
-            Phase::Whose => Some(Request::GetData { path: self.own(), watch: !self.stopping }),
-            Phase::List => Some(Request::GetChildren { path: self.dir.clone(), watch: true }),
-            Phase::Leave => Some(znode::delete(self.own())),
-            Phase::Wait | Phase::Watch => None,
+            MembershipPhase::Join => Some(znode::create(self.own(), "", CreateMode::Ephemeral)),
+            MembershipPhase::Whose => Some(Request::GetData { path: self.own(), watch: !self.stopping }),
+            MembershipPhase::List => Some(Request::GetChildren { path: self.dir.clone(), watch: true }),
+            MembershipPhase::Leave => Some(znode::delete(self.own())),
+            MembershipPhase::Wait | MembershipPhase::Watch => None,
         }
     }
 
     fn on_answer(&mut self, ctx: &mut Context, answer: Result<(Zxid, Response), ZkError>) {
         match (self.phase, answer) {
-            (Phase::Join, Ok(_)) => {
+            (MembershipPhase::Join, Ok(_)) => {
                 self.joined = true;
-                self.phase = Phase::List;
+                self.phase = MembershipPhase::List;
             }
-            (Phase::Join, Err(ZkError::NodeExists)) => self.phase = Phase::Whose,
-            (Phase::Join | Phase::List, Err(ZkError::NoNode)) => ctx.create_missing(&self.dir),
-            (Phase::Whose, Ok((_, Response::Data(_, stat)))) => {
+            (MembershipPhase::Join, Err(ZkError::NodeExists)) => self.phase = MembershipPhase::Whose,
+            (MembershipPhase::Join | MembershipPhase::List, Err(ZkError::NoNode)) => ctx.create_missing(&self.dir),
+            (MembershipPhase::Whose, Ok((_, Response::Data(_, stat)))) => {
                 self.joined = ctx.is_mine(stat.ephemeral_owner);
-                self.phase = if self.joined { Phase::List } else { Phase::Wait };
+                self.phase = if self.joined { MembershipPhase::List } else { MembershipPhase::Wait };
             }
-            (Phase::Whose, Err(ZkError::NoNode)) => self.phase = Phase::Join,
-            (Phase::List, Ok((_, Response::Children(mut names)))) => {
+            (MembershipPhase::Whose, Err(ZkError::NoNode)) => self.phase = MembershipPhase::Join,
+            (MembershipPhase::List, Ok((_, Response::Children(mut names)))) => {
                 order::sort(&mut names);
-                self.phase = Phase::Watch;
+                self.phase = MembershipPhase::Watch;
                 if self.joined && self.name.as_ref().is_some_and(|own| !names.contains(own)) {
                     // Somebody deleted our znode.
                     self.joined = false;
-                    self.phase = Phase::Join;
+                    self.phase = MembershipPhase::Join;
                 }
                 if !self.known || names != self.names {
                     self.known = true;
@@ -116,7 +116,7 @@ impl Machine for Membership {
                     ctx.emit(Event::Members { names });
                 }
             }
-            (Phase::Leave, Ok(_) | Err(ZkError::NoNode)) => {
+            (MembershipPhase::Leave, Ok(_) | Err(ZkError::NoNode)) => {
                 self.joined = false;
                 ctx.end(Event::Exited);
             }
@@ -128,16 +128,18 @@ impl Machine for Membership {
     fn on_no_answer(&mut self, _: &mut Context) {
         match self.phase {
             // Created or not: the next attempt answers NodeExists if it is ours already.
-            Phase::Join | Phase::Whose => self.phase = if self.stopping { Phase::Whose } else { Phase::Join },
-            Phase::List => self.phase = Phase::List,
-            Phase::Wait | Phase::Watch | Phase::Leave => {}
+            MembershipPhase::Join | MembershipPhase::Whose => {
+                self.phase = if self.stopping { MembershipPhase::Whose } else { MembershipPhase::Join }
+            }
+            MembershipPhase::List => self.phase = MembershipPhase::List,
+            MembershipPhase::Wait | MembershipPhase::Watch | MembershipPhase::Leave => {}
         }
     }
 
     fn on_watch(&mut self, _: &mut Context, event: &WatcherEvent) {
         match self.phase {
-            Phase::Watch if *event.path == *self.dir => self.phase = Phase::List,
-            Phase::Wait if *event.path == *self.own() => self.phase = Phase::Join,
+            MembershipPhase::Watch if *event.path == *self.dir => self.phase = MembershipPhase::List,
+            MembershipPhase::Wait if *event.path == *self.own() => self.phase = MembershipPhase::Join,
             _ => {}
         }
     }
@@ -160,9 +162,9 @@ impl Machine for Membership {
 
     fn state(&self) -> State {
         match self.phase {
-            Phase::Watch => State::Watching,
-            Phase::Wait => State::Waiting,
-            Phase::Leave => State::Leaving,
+            MembershipPhase::Watch => State::Watching,
+            MembershipPhase::Wait => State::Waiting,
+            MembershipPhase::Leave => State::Leaving,
             _ => State::Trying,
         }
     }

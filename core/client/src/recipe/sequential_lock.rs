@@ -31,7 +31,7 @@ pub(super) enum WaitsFor {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-enum Phase {
+enum SequentialLockPhase {
     /// Creates the znode.
     Enter,
     /// The response was lost. Syncs first, so that the server has applied everything that was pending.
@@ -59,7 +59,7 @@ pub(super) struct SequentialLock {
     prefix: String,
     waits_for: WaitsFor,
     me: String,
-    phase: Phase,
+    phase: SequentialLockPhase,
     /// Makes our znode's name unique. Kept until it is certain that the znode doesn't exist.
     guid: Option<String>,
     own: Option<(String, Zxid)>,
@@ -88,7 +88,7 @@ impl SequentialLock {
             prefix: prefix.into(),
             waits_for,
             me: me.into(),
-            phase: Phase::Enter,
+            phase: SequentialLockPhase::Enter,
             guid: None,
             own: None,
             stopping: false,
@@ -107,27 +107,27 @@ impl SequentialLock {
 
     fn entered(&mut self, name: String, token: Zxid) {
         self.own = Some((name, token));
-        self.phase = if self.stopping { Phase::Leave } else { Phase::Look };
+        self.phase = if self.stopping { SequentialLockPhase::Leave } else { SequentialLockPhase::Look };
     }
 
     /// Decides by the list of znodes whether we have the lock, or what to wait for.
     fn look(&mut self, ctx: &mut Context, names: &[String]) {
         let Some((own, token)) = self.own.clone() else {
-            self.phase = Phase::Enter;
+            self.phase = SequentialLockPhase::Enter;
             return;
         };
         if !names.contains(&own) {
             // Somebody deleted it: queue up again.
             self.own = None;
             self.guid = None;
-            self.phase = Phase::Enter;
+            self.phase = SequentialLockPhase::Enter;
             ctx.emit(Event::Lost(Loss::Deleted));
             return;
         }
         match before(names, &own, self.waits_for) {
-            Some(name) => self.phase = Phase::Watch(name),
+            Some(name) => self.phase = SequentialLockPhase::Watch(name),
             None => {
-                self.phase = Phase::Held;
+                self.phase = SequentialLockPhase::Held;
                 ctx.emit(Event::Acquired { node: own, token });
             }
         }
@@ -150,25 +150,29 @@ fn before(names: &[String], own: &str, waits_for: WaitsFor) -> Option<String> {
 impl Machine for SequentialLock {
     fn next_request(&mut self, ctx: &mut Context) -> Option<Request> {
         match &self.phase {
-            Phase::Enter if self.stopping => {
+            SequentialLockPhase::Enter if self.stopping => {
                 ctx.end(Event::Released);
                 None
             }
-            Phase::Look | Phase::Watch(_) | Phase::Wait(_) if self.stopping => {
-                self.phase = Phase::Leave;
+            SequentialLockPhase::Look | SequentialLockPhase::Watch(_) | SequentialLockPhase::Wait(_)
+                if self.stopping =>
+            {
+                self.phase = SequentialLockPhase::Leave;
                 self.next_request(ctx)
             }
-            Phase::Enter => {
+            SequentialLockPhase::Enter => {
                 let name = self.name_prefix(ctx);
                 Some(znode::create(self.path(&name), &self.me, CreateMode::EphemeralSequential))
             }
-            Phase::Sync => Some(Request::Sync { path: self.dir.clone() }),
-            Phase::Find | Phase::Look => Some(Request::GetChildren { path: self.dir.clone(), watch: false }),
-            Phase::Token(name) => Some(Request::Exists { path: self.path(name), watch: false }),
+            SequentialLockPhase::Sync => Some(Request::Sync { path: self.dir.clone() }),
+            SequentialLockPhase::Find | SequentialLockPhase::Look => {
+                Some(Request::GetChildren { path: self.dir.clone(), watch: false })
+            }
+            SequentialLockPhase::Token(name) => Some(Request::Exists { path: self.path(name), watch: false }),
             // Not `exists`: if the znode is gone, it would leave a watch that never fires.
-            Phase::Watch(name) => Some(Request::GetData { path: self.path(name), watch: true }),
-            Phase::Wait(_) | Phase::Held => None,
-            Phase::Leave => match &self.own {
+            SequentialLockPhase::Watch(name) => Some(Request::GetData { path: self.path(name), watch: true }),
+            SequentialLockPhase::Wait(_) | SequentialLockPhase::Held => None,
+            SequentialLockPhase::Leave => match &self.own {
                 Some((name, _)) => Some(znode::delete(self.path(name))),
                 None => {
                     ctx.end(Event::Released);
@@ -180,27 +184,32 @@ impl Machine for SequentialLock {
 
     fn on_answer(&mut self, ctx: &mut Context, answer: Result<(Zxid, Response), ZkError>) {
         match (self.phase.clone(), answer) {
-            (Phase::Enter, Ok((zxid, Response::Path(path)))) => self.entered(znode::name(&path).into(), zxid),
-            (Phase::Enter, Err(ZkError::NoNode)) => ctx.create_missing(&self.dir),
-            (Phase::Sync, Ok(_)) => self.phase = Phase::Find,
-            (Phase::Find, Ok((_, Response::Children(names)))) => {
+            (SequentialLockPhase::Enter, Ok((zxid, Response::Path(path)))) => {
+                self.entered(znode::name(&path).into(), zxid)
+            }
+            (SequentialLockPhase::Enter, Err(ZkError::NoNode)) => ctx.create_missing(&self.dir),
+            (SequentialLockPhase::Sync, Ok(_)) => self.phase = SequentialLockPhase::Find,
+            (SequentialLockPhase::Find, Ok((_, Response::Children(names)))) => {
                 let name_prefix = self.name_prefix(ctx);
                 self.phase = match names.into_iter().find(|name| name.starts_with(&name_prefix)) {
-                    Some(name) => Phase::Token(name),
-                    None => Phase::Enter,
+                    Some(name) => SequentialLockPhase::Token(name),
+                    None => SequentialLockPhase::Enter,
                 };
             }
-            (Phase::Sync | Phase::Find | Phase::Token(_), Err(ZkError::NoNode)) => self.phase = Phase::Enter,
-            (Phase::Token(name), Ok((_, Response::Stat(stat)))) => self.entered(name, stat.czxid),
-            (Phase::Look, Ok((_, Response::Children(names)))) => self.look(ctx, &names),
-            (Phase::Look, Err(ZkError::NoNode)) => self.look(ctx, &[]),
-            (Phase::Watch(name), Ok(_)) => {
+            (
+                SequentialLockPhase::Sync | SequentialLockPhase::Find | SequentialLockPhase::Token(_),
+                Err(ZkError::NoNode),
+            ) => self.phase = SequentialLockPhase::Enter,
+            (SequentialLockPhase::Token(name), Ok((_, Response::Stat(stat)))) => self.entered(name, stat.czxid),
+            (SequentialLockPhase::Look, Ok((_, Response::Children(names)))) => self.look(ctx, &names),
+            (SequentialLockPhase::Look, Err(ZkError::NoNode)) => self.look(ctx, &[]),
+            (SequentialLockPhase::Watch(name), Ok(_)) => {
                 ctx.emit(Event::Waiting { on: name.clone() });
-                self.phase = Phase::Wait(name);
+                self.phase = SequentialLockPhase::Wait(name);
             }
             // It was deleted between the two requests.
-            (Phase::Watch(_), Err(ZkError::NoNode)) => self.phase = Phase::Look,
-            (Phase::Leave, Ok(_) | Err(ZkError::NoNode)) => {
+            (SequentialLockPhase::Watch(_), Err(ZkError::NoNode)) => self.phase = SequentialLockPhase::Look,
+            (SequentialLockPhase::Leave, Ok(_) | Err(ZkError::NoNode)) => {
                 self.own = None;
                 ctx.end(Event::Released);
             }
@@ -211,57 +220,62 @@ impl Machine for SequentialLock {
 
     fn on_no_answer(&mut self, _: &mut Context) {
         match self.phase {
-            Phase::Enter | Phase::Find => self.phase = Phase::Sync,
-            Phase::Watch(_) => self.phase = Phase::Look,
-            Phase::Sync | Phase::Token(_) | Phase::Look | Phase::Wait(_) | Phase::Held | Phase::Leave => {}
+            SequentialLockPhase::Enter | SequentialLockPhase::Find => self.phase = SequentialLockPhase::Sync,
+            SequentialLockPhase::Watch(_) => self.phase = SequentialLockPhase::Look,
+            SequentialLockPhase::Sync
+            | SequentialLockPhase::Token(_)
+            | SequentialLockPhase::Look
+            | SequentialLockPhase::Wait(_)
+            | SequentialLockPhase::Held
+            | SequentialLockPhase::Leave => {}
         }
     }
 
     fn on_watch(&mut self, _: &mut Context, event: &WatcherEvent) {
         // The znode before ours is gone, but there may be others before it.
-        if let Phase::Wait(name) = &self.phase
+        if let SequentialLockPhase::Wait(name) = &self.phase
             && event.kind == EventKind::Deleted
             && *event.path == *self.path(name)
         {
-            self.phase = Phase::Look;
-        } else if let Phase::Wait(name) = &self.phase
+            self.phase = SequentialLockPhase::Look;
+        } else if let SequentialLockPhase::Wait(name) = &self.phase
             && *event.path == *self.path(name)
         {
-            self.phase = Phase::Watch(name.clone());
+            self.phase = SequentialLockPhase::Watch(name.clone());
         }
     }
 
     fn on_command(&mut self, _: &mut Context, command: &RecipeCommand) {
         if *command == RecipeCommand::Stop {
             self.stopping = true;
-            if self.phase == Phase::Held {
-                self.phase = Phase::Leave;
+            if self.phase == SequentialLockPhase::Held {
+                self.phase = SequentialLockPhase::Leave;
             }
         }
     }
 
     fn on_session_uncertain(&mut self, _: &mut Context) {
-        self.phase = if self.own.is_some() { Phase::Look } else { Phase::Sync };
+        self.phase = if self.own.is_some() { SequentialLockPhase::Look } else { SequentialLockPhase::Sync };
     }
 
     fn on_session_end(&mut self, ctx: &mut Context) {
         self.own = None;
         self.guid = None;
-        self.phase = Phase::Enter;
+        self.phase = SequentialLockPhase::Enter;
         if self.stopping {
             ctx.end(Event::Released);
         }
     }
 
     fn holds(&self) -> bool {
-        self.phase == Phase::Held
+        self.phase == SequentialLockPhase::Held
     }
 
     fn state(&self) -> State {
         match self.phase {
-            Phase::Wait(_) => State::Waiting,
-            Phase::Held => State::Holding,
-            Phase::Leave => State::Leaving,
+            SequentialLockPhase::Wait(_) => State::Waiting,
+            SequentialLockPhase::Held => State::Holding,
+            SequentialLockPhase::Leave => State::Leaving,
             _ => State::Trying,
         }
     }
@@ -272,7 +286,7 @@ impl Machine for SequentialLock {
 
     fn details(&self) -> Option<String> {
         match &self.phase {
-            Phase::Wait(name) => Some(name.clone()),
+            SequentialLockPhase::Wait(name) => Some(name.clone()),
             _ => None,
         }
     }

@@ -19,7 +19,7 @@ use zebu_protocol::wire::client::{EventKind, Request, Response, WatcherEvent};
 use zebu_protocol::wire::op::CreateMode;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-enum Phase {
+enum SingleNodeLockPhase {
     /// Creates the znode.
     Try,
     /// A response was lost. Syncs first, so that the server has applied everything that was pending.
@@ -42,7 +42,7 @@ pub(super) struct SingleNodeLock {
     path: String,
     /// The name that other clients can read in the znode.
     me: String,
-    phase: Phase,
+    phase: SingleNodeLockPhase,
     token: Option<Zxid>,
     /// The name of the client that has it.
     holder: Option<String>,
@@ -54,7 +54,7 @@ impl SingleNodeLock {
         SingleNodeLock {
             path: path.into(),
             me: me.into(),
-            phase: Phase::Try,
+            phase: SingleNodeLockPhase::Try,
             token: None,
             holder: None,
             stopping: false,
@@ -65,9 +65,9 @@ impl SingleNodeLock {
         self.token = Some(token);
         self.holder = None;
         if self.stopping {
-            self.phase = Phase::Leave;
+            self.phase = SingleNodeLockPhase::Leave;
         } else {
-            self.phase = Phase::Held;
+            self.phase = SingleNodeLockPhase::Held;
             ctx.emit(Event::Acquired { node: self.path.clone(), token });
         }
     }
@@ -76,42 +76,43 @@ impl SingleNodeLock {
 impl Machine for SingleNodeLock {
     fn next_request(&mut self, ctx: &mut Context) -> Option<Request> {
         match self.phase {
-            Phase::Try | Phase::Wait if self.stopping => {
+            SingleNodeLockPhase::Try | SingleNodeLockPhase::Wait if self.stopping => {
                 ctx.end(Event::Released);
                 None
             }
-            Phase::Try => Some(znode::create(self.path.clone(), &self.me, CreateMode::Ephemeral)),
-            Phase::Sync => Some(Request::Sync { path: self.path.clone() }),
-            Phase::Look => Some(Request::GetData { path: self.path.clone(), watch: !self.stopping }),
-            Phase::Check => Some(Request::GetData { path: self.path.clone(), watch: false }),
-            Phase::Leave => Some(znode::delete(self.path.clone())),
-            Phase::Wait | Phase::Held => None,
+            SingleNodeLockPhase::Try => Some(znode::create(self.path.clone(), &self.me, CreateMode::Ephemeral)),
+            SingleNodeLockPhase::Sync => Some(Request::Sync { path: self.path.clone() }),
+            SingleNodeLockPhase::Look => Some(Request::GetData { path: self.path.clone(), watch: !self.stopping }),
+            SingleNodeLockPhase::Check => Some(Request::GetData { path: self.path.clone(), watch: false }),
+            SingleNodeLockPhase::Leave => Some(znode::delete(self.path.clone())),
+            SingleNodeLockPhase::Wait | SingleNodeLockPhase::Held => None,
         }
     }
 
     fn on_answer(&mut self, ctx: &mut Context, answer: Result<(Zxid, Response), ZkError>) {
         match (self.phase, answer) {
-            (Phase::Try, Ok((zxid, _))) => self.taken(ctx, zxid),
-            (Phase::Try, Err(ZkError::NodeExists)) => self.phase = Phase::Look,
-            (Phase::Try, Err(ZkError::NoNode)) => ctx.create_missing(znode::parent(&self.path)),
-            (Phase::Sync, Ok(_)) => self.phase = Phase::Look,
-            (Phase::Look, Ok((_, Response::Data(_, stat)))) if ctx.is_mine(stat.ephemeral_owner) => {
+            (SingleNodeLockPhase::Try, Ok((zxid, _))) => self.taken(ctx, zxid),
+            (SingleNodeLockPhase::Try, Err(ZkError::NodeExists)) => self.phase = SingleNodeLockPhase::Look,
+            (SingleNodeLockPhase::Try, Err(ZkError::NoNode)) => ctx.create_missing(znode::parent(&self.path)),
+            (SingleNodeLockPhase::Sync, Ok(_)) => self.phase = SingleNodeLockPhase::Look,
+            (SingleNodeLockPhase::Look, Ok((_, Response::Data(_, stat)))) if ctx.is_mine(stat.ephemeral_owner) => {
                 self.taken(ctx, stat.czxid);
             }
-            (Phase::Look, Ok((_, Response::Data(data, _)))) => {
+            (SingleNodeLockPhase::Look, Ok((_, Response::Data(data, _)))) => {
                 let holder = znode::text(data.as_ref());
                 if !self.stopping {
                     ctx.emit(Event::Waiting { on: holder.clone() });
                 }
                 self.holder = Some(holder);
-                self.phase = Phase::Wait;
+                self.phase = SingleNodeLockPhase::Wait;
             }
             // It was deleted between the two requests.
-            (Phase::Look, Err(ZkError::NoNode)) => self.phase = Phase::Try,
-            (Phase::Check, Ok((_, Response::Data(_, stat)))) if ctx.is_mine(stat.ephemeral_owner) => {
-                self.phase = Phase::Leave;
+            (SingleNodeLockPhase::Look, Err(ZkError::NoNode)) => self.phase = SingleNodeLockPhase::Try,
+            (SingleNodeLockPhase::Check, Ok((_, Response::Data(_, stat)))) if ctx.is_mine(stat.ephemeral_owner) => {
+                self.phase = SingleNodeLockPhase::Leave;
             }
-            (Phase::Check, Ok(_) | Err(ZkError::NoNode)) | (Phase::Leave, Ok(_) | Err(ZkError::NoNode)) => {
+            (SingleNodeLockPhase::Check, Ok(_) | Err(ZkError::NoNode))
+            | (SingleNodeLockPhase::Leave, Ok(_) | Err(ZkError::NoNode)) => {
                 self.token = None;
                 ctx.end(Event::Released);
             }
@@ -122,52 +123,56 @@ impl Machine for SingleNodeLock {
 
     fn on_no_answer(&mut self, _: &mut Context) {
         match self.phase {
-            Phase::Try | Phase::Look => self.phase = Phase::Sync,
+            SingleNodeLockPhase::Try | SingleNodeLockPhase::Look => self.phase = SingleNodeLockPhase::Sync,
             // It may be deleted already, and belong to another client by now.
-            Phase::Leave => self.phase = Phase::Check,
-            Phase::Sync | Phase::Wait | Phase::Held | Phase::Check => {}
+            SingleNodeLockPhase::Leave => self.phase = SingleNodeLockPhase::Check,
+            SingleNodeLockPhase::Sync
+            | SingleNodeLockPhase::Wait
+            | SingleNodeLockPhase::Held
+            | SingleNodeLockPhase::Check => {}
         }
     }
 
     fn on_watch(&mut self, _: &mut Context, event: &WatcherEvent) {
-        if self.phase == Phase::Wait && *event.path == *self.path {
-            self.phase = if event.kind == EventKind::Deleted { Phase::Try } else { Phase::Look };
+        if self.phase == SingleNodeLockPhase::Wait && *event.path == *self.path {
+            self.phase =
+                if event.kind == EventKind::Deleted { SingleNodeLockPhase::Try } else { SingleNodeLockPhase::Look };
         }
     }
 
     fn on_command(&mut self, _: &mut Context, command: &RecipeCommand) {
         if *command == RecipeCommand::Stop {
             self.stopping = true;
-            if self.phase == Phase::Held {
-                self.phase = Phase::Check;
+            if self.phase == SingleNodeLockPhase::Held {
+                self.phase = SingleNodeLockPhase::Check;
             }
         }
     }
 
     fn on_session_uncertain(&mut self, _: &mut Context) {
         self.token = None;
-        self.phase = Phase::Sync;
+        self.phase = SingleNodeLockPhase::Sync;
     }
 
     fn on_session_end(&mut self, ctx: &mut Context) {
         self.token = None;
         self.holder = None;
-        self.phase = Phase::Try;
+        self.phase = SingleNodeLockPhase::Try;
         if self.stopping {
             ctx.end(Event::Released);
         }
     }
 
     fn holds(&self) -> bool {
-        self.phase == Phase::Held
+        self.phase == SingleNodeLockPhase::Held
     }
 
     fn state(&self) -> State {
         match self.phase {
-            Phase::Try | Phase::Sync | Phase::Look => State::Trying,
-            Phase::Wait => State::Waiting,
-            Phase::Held => State::Holding,
-            Phase::Check | Phase::Leave => State::Leaving,
+            SingleNodeLockPhase::Try | SingleNodeLockPhase::Sync | SingleNodeLockPhase::Look => State::Trying,
+            SingleNodeLockPhase::Wait => State::Waiting,
+            SingleNodeLockPhase::Held => State::Holding,
+            SingleNodeLockPhase::Check | SingleNodeLockPhase::Leave => State::Leaving,
         }
     }
 
@@ -176,6 +181,6 @@ impl Machine for SingleNodeLock {
     }
 
     fn details(&self) -> Option<String> {
-        self.holder.clone().filter(|_| self.phase == Phase::Wait)
+        self.holder.clone().filter(|_| self.phase == SingleNodeLockPhase::Wait)
     }
 }

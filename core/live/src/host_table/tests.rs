@@ -1,5 +1,5 @@
 use super::*;
-use crate::hosts::{Host, Hosts, Reason, Refusal, Session, SessionDetails, SessionState};
+use crate::hosts::{Host, Hosts, Reason, RefusedConnections, Session, SessionDetails, SessionState};
 use crate::unknown::Unknown;
 use zebu_protocol::id::{ServerId, SessionId};
 
@@ -14,9 +14,9 @@ fn host(address: &str, sessions: Vec<Session>) -> Host {
     Host { address: address.into(), connections, sessions, ..Host::default() }
 }
 
-fn refusal(reason: Reason, age_ms: i64) -> Refusal {
+fn refusal(reason: Reason, age_ms: i64) -> RefusedConnections {
     let is_routine = reason == Reason::NotServing;
-    Refusal { reason, is_routine, count: 3, last_ms: NOW_MS - age_ms, remedy: String::new() }
+    RefusedConnections { reason, is_routine, count: 3, last_ms: NOW_MS - age_ms, remedy: String::new() }
 }
 
 fn testimony(hosts: Vec<Host>) -> Testimony {

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
     use crate::auth::digest_md5;
     use crate::client_conn::tests::{frame, get, open_conn_of};
-    use crate::client_conn::{ClientConnId, State};
+    use crate::client_conn::{ClientConnId, ClientConnState};
     use crate::config::{AccessRules, Secret};
 
     fn auth_frame(scheme: &str, auth: &'static [u8]) -> Bytes {
@@ -237,7 +237,7 @@ mod tests {
                 matches!(&out[..], [write, ClientConnEffect::Close(_)] if *write == refused),
                 "{request:?} {out:?}"
             );
-            assert!(conn.state == State::Closed);
+            assert!(conn.state == ClientConnState::Closed);
         }
         let mut out = Vec::new();
         let mut conn = under(rules);
@@ -265,7 +265,8 @@ mod tests {
         let mut conn = open_conn_of(conn.with_sasl(&[7; 30]));
         let mut out = Vec::new();
         conn.on_frame(token(Some(b"")), &mut out);
-        let challenge = digest_md5::Server::new(&[7; 30]).respond(&Default::default(), b"").expect("begins").token;
+        let challenge =
+            digest_md5::ServerExchange::new(&[7; 30]).respond(&Default::default(), b"").expect("begins").token;
         assert_eq!(out, [answer(Some(&challenge))]);
         let mut client = digest_md5::Client::new("bob", Secret::new(password), "cnonce");
         let said = client.respond(&challenge).expect("asked rightly").expect("an answer");

@@ -76,8 +76,8 @@ pub struct ClientConn {
     digest_hash: Option<auth::DigestHash>,
     auth: Vec<Id>,
     /// The SASL exchange, if SASL is enabled.
-    sasl: Option<Box<digest_md5::Server>>,
-    state: State,
+    sasl: Option<Box<digest_md5::ServerExchange>>,
+    state: ClientConnState,
     /// The unanswered requests, oldest first.
     queue: VecDeque<Pending>,
     /// Whether the driver has got a `ClientConnEffect::Read`, and has not answered it yet.
@@ -88,7 +88,7 @@ pub struct ClientConn {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum State {
+enum ClientConnState {
     /// The client has not sent its handshake yet.
     New,
     /// The server has not answered the handshake yet. `early` has the frames that the client has sent meanwhile.
@@ -125,7 +125,7 @@ impl ClientConn {
             digest_hash: None,
             auth: vec![Id { scheme: "ip".into(), id: remote_ip.into() }],
             sasl: None,
-            state: State::New,
+            state: ClientConnState::New,
             queue: VecDeque::new(),
             reading: false,
             pipeline: Pipeline::default(),
@@ -147,7 +147,7 @@ impl ClientConn {
 
     /// Enables SASL. `nonce` is random and must not be reused. SASL also needs users in the rules of access.
     pub fn with_sasl(mut self, nonce: &[u8; digest_md5::NONCE_SIZE]) -> ClientConn {
-        self.sasl = Some(Box::new(digest_md5::Server::new(nonce)));
+        self.sasl = Some(Box::new(digest_md5::ServerExchange::new(nonce)));
         self
     }
 
@@ -159,7 +159,7 @@ impl ClientConn {
     /// The connection's session. `None` before the handshake is answered, and after the connection has ended.
     pub fn session(&self) -> Option<SessionId> {
         match self.state {
-            State::Open { session, .. } => Some(session),
+            ClientConnState::Open { session, .. } => Some(session),
             _ => None,
         }
     }
@@ -167,7 +167,7 @@ impl ClientConn {
     /// The granted timeout, once connected.
     pub fn session_timeout_ms(&self) -> Option<i32> {
         match self.state {
-            State::Open { timeout_ms, .. } => Some(timeout_ms),
+            ClientConnState::Open { timeout_ms, .. } => Some(timeout_ms),
             _ => None,
         }
     }
@@ -180,7 +180,7 @@ impl ClientConn {
     /// The number of unanswered requests. A driver stops reading from the socket if there are too many.
     pub fn pending(&self) -> usize {
         match &self.state {
-            State::Connecting { early } => early.len() + 1,
+            ClientConnState::Connecting { early } => early.len() + 1,
             _ => self.queue.len(),
         }
     }
@@ -192,22 +192,22 @@ impl ClientConn {
 
     /// Whether the connection has ended.
     pub fn is_closed(&self) -> bool {
-        self.state == State::Closed
+        self.state == ClientConnState::Closed
     }
 
     /// A frame (without its length) came from the client.
     pub fn on_frame(&mut self, frame: Bytes, out: &mut Vec<ClientConnEffect>) {
         match &mut self.state {
-            State::New => match ConnectRequest::decode(frame) {
+            ClientConnState::New => match ConnectRequest::decode(frame) {
                 Ok(request) => {
-                    self.state = State::Connecting { early: Vec::new() };
+                    self.state = ClientConnState::Connecting { early: Vec::new() };
                     out.push(ClientConnEffect::Submit(Submission::Connect(request)));
                 }
                 Err(e) => {
                     self.close(CloseReason::BadRequest(format!("the first frame is not a connect request: {e}")), out)
                 }
             },
-            State::Connecting { early } => {
+            ClientConnState::Connecting { early } => {
                 if early.len() >= MAX_EARLY_REQUESTS {
                     let why =
                         format!("the client sent more than {MAX_EARLY_REQUESTS} requests before its session was open");
@@ -216,11 +216,11 @@ impl ClientConn {
                     early.push(frame);
                 }
             }
-            State::Open { session, .. } => {
+            ClientConnState::Open { session, .. } => {
                 let session = *session;
                 self.on_request(session, frame, out);
             }
-            State::Closed => {}
+            ClientConnState::Closed => {}
         }
     }
 
@@ -231,7 +231,7 @@ impl ClientConn {
         if !auth::may_be_served(&self.rules, &self.auth) {
             return false;
         }
-        if !matches!(self.state, State::Open { .. }) || self.is_closing() {
+        if !matches!(self.state, ClientConnState::Open { .. }) || self.is_closing() {
             return false;
         }
 
@@ -415,7 +415,7 @@ impl ClientConn {
     }
 
     fn on_connected(&mut self, response: ConnectResponse, out: &mut Vec<ClientConnEffect>) {
-        let State::Connecting { early } = &mut self.state else { return };
+        let ClientConnState::Connecting { early } = &mut self.state else { return };
         let early = core::mem::take(early);
         let ConnectResponse { session, timeout_ms, .. } = response;
         out.push(ClientConnEffect::Write(response.frame()));
@@ -425,7 +425,7 @@ impl ClientConn {
             return;
         }
 
-        self.state = State::Open { session, timeout_ms };
+        self.state = ClientConnState::Open { session, timeout_ms };
         for frame in early {
             self.on_frame(frame, out);
         }
@@ -464,7 +464,7 @@ impl ClientConn {
             self.pipeline.read_answered(out);
         }
 
-        if closes && let State::Open { session, .. } = self.state {
+        if closes && let ClientConnState::Open { session, .. } = self.state {
             self.close(CloseReason::SessionEnded(session), out);
         } else {
             self.process_queue(out);
@@ -502,7 +502,7 @@ impl ClientConn {
     }
 
     fn close(&mut self, why: CloseReason, out: &mut Vec<ClientConnEffect>) {
-        self.state = State::Closed;
+        self.state = ClientConnState::Closed;
         self.queue.clear();
         self.pipeline.send_events(out);
         out.push(ClientConnEffect::Close(why));

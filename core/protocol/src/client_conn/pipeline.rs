@@ -7,7 +7,7 @@
 //!
 //! Only getData and exists without a watch are submitted, and only if a write or a sync follows them.
 
-use super::{ClientConn, ClientConnEffect, Pending, State};
+use super::{ClientConn, ClientConnEffect, ClientConnState, Pending};
 use crate::id::{SessionId, Zxid};
 use crate::input::{Submission, SubmittedRead};
 use crate::wire::client::{WatcherEvent, event_frame};
@@ -91,7 +91,7 @@ impl ClientConn {
     /// Submits the writes and syncs that were held back (`Pending::Held`), with the reads before them. Stops at the
     /// first rejected request, and at the first read that can't be submitted.
     pub(super) fn submit_held(&mut self, out: &mut Vec<ClientConnEffect>) {
-        let State::Open { session, .. } = self.state else { return };
+        let ClientConnState::Open { session, .. } = self.state else { return };
         if self.reading {
             return;
         }

@@ -302,7 +302,7 @@ fn late_requests_are_rejected_unless_a_session_needs_them() {
         let mut conn = ClientConn::new(ClientConnId(1), "127.0.0.1");
         let mut out = Vec::new();
         assert!(!conn.reject_late(&frame(op), &mut out), "no session yet");
-        conn.state = State::Open { session: SessionId(5), timeout_ms: 4000 };
+        conn.state = ClientConnState::Open { session: SessionId(5), timeout_ms: 4000 };
         assert_eq!(conn.reject_late(&frame(op), &mut out), refused, "{op:?}");
         let answer = reply_frame(7, Zxid::ZERO, &Err(ZkError::ThrottledOp));
         assert_eq!(out, if refused { vec![ClientConnEffect::Write(answer)] } else { vec![] }, "{op:?}");
@@ -313,7 +313,7 @@ fn late_requests_are_rejected_unless_a_session_needs_them() {
 fn a_session_moved_error_in_a_multi_closes_the_connection() {
     for (code, ends) in [(ZkError::SessionMoved, true), (ZkError::NoNode, false)] {
         let mut conn = ClientConn::new(ClientConnId(1), "127.0.0.1");
-        conn.state = State::Open { session: SessionId(5), timeout_ms: 4000 };
+        conn.state = ClientConnState::Open { session: SessionId(5), timeout_ms: 4000 };
         conn.queue.push_back(Pending::Submitted { xid: 3, closes: false, is_read: false });
         let mut out = Vec::new();
         let results = vec![OpResult::Error(0), OpResult::Error(code.code())];
@@ -326,7 +326,7 @@ fn a_session_moved_error_in_a_multi_closes_the_connection() {
 #[test]
 fn rejected_clients_get_an_error() {
     let mut conn = ClientConn::new(ClientConnId(1), "127.0.0.1");
-    conn.state = State::Connecting { early: Vec::new() };
+    conn.state = ClientConnState::Connecting { early: Vec::new() };
     let mut out = Vec::new();
     conn.on_server(ToClient::NoSession(ZkError::NotReadOnly), &mut out);
     let told = reply_frame(0, Zxid::ZERO, &Err(ZkError::NotReadOnly));

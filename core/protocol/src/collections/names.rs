@@ -21,7 +21,7 @@ const MAX_BLOCK_BYTES: usize = 8 << 10;
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Names {
     /// In order, without empty blocks.
-    blocks: Vec<Arc<Block>>,
+    blocks: Vec<Arc<NameBlock>>,
     len: usize,
     bytes: usize,
 }
@@ -29,14 +29,14 @@ pub struct Names {
 /// Consecutive names.
 #[derive(Clone, Default)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-struct Block {
+struct NameBlock {
     /// All names, without separators.
     text: String,
     /// The end of each name.
     ends: Vec<u32>,
 }
 
-impl Block {
+impl NameBlock {
     fn len(&self) -> usize {
         self.ends.len()
     }
@@ -96,17 +96,17 @@ impl Block {
     }
 
     /// Removes and returns the names from `at` on.
-    fn split_off(&mut self, at: usize) -> Block {
+    fn split_off(&mut self, at: usize) -> NameBlock {
         let start = self.start(at);
         let text = self.text.split_off(start);
         let ends = self.ends.split_off(at).into_iter().map(|end| end - start as u32).collect();
         // Free the spare capacity by making a copy, which has none. After `shrink_to_fit`, an allocator may still keep
         // up to twice the size.
         *self = self.clone();
-        Block { text, ends }
+        NameBlock { text, ends }
     }
 
-    fn append(&mut self, next: &Block) {
+    fn append(&mut self, next: &NameBlock) {
         let start = self.text.len() as u32;
         self.text.push_str(&next.text);
         self.ends.extend(next.ends.iter().map(|end| end + start));
@@ -137,7 +137,7 @@ impl Names {
     /// The memory that this copy uses, in bytes. A block that several copies share is divided equally among them: a
     /// block of 8 kB in two copies counts 4 kB in each.
     pub fn held(&self) -> usize {
-        let size = |block: &Block| block.text.capacity() + size_of::<u32>() * block.ends.capacity();
+        let size = |block: &NameBlock| block.text.capacity() + size_of::<u32>() * block.ends.capacity();
         self.blocks.iter().map(|block| size(block) / Arc::strong_count(block)).sum()
     }
 

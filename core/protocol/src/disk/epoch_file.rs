@@ -1,7 +1,7 @@
 //! The files `acceptedEpoch` and `currentEpoch`: a decimal number without a newline.
 
 use crate::id::Epoch;
-use crate::wire::jute::{DecodeError, Fault};
+use crate::wire::jute::{DecodeError, FieldFault};
 use alloc::string::{String, ToString};
 
 /// The file with the highest epoch that the server has accepted. It has promised to follow no leader of an earlier one.
@@ -21,7 +21,7 @@ pub fn encode(epoch: Epoch) -> String {
 /// If there is no number from 0 to 2⁶³ - 1. A crash during a write can leave an empty file. That must not count as
 /// epoch 0, or the server could follow a leader of an earlier epoch than it has accepted.
 pub fn parse(content: &[u8]) -> Result<Epoch, DecodeError> {
-    let bad = DecodeError::new("epoch file", 0, Fault::Expected("a non-negative integer"));
+    let bad = DecodeError::new("epoch file", 0, FieldFault::Expected("a non-negative integer"));
     let text = core::str::from_utf8(content).map_err(|_| bad.clone())?;
     let line = text.lines().next().unwrap_or_default().trim();
     match line.parse() {

@@ -9,7 +9,7 @@ use crate::error::ZkError;
 use crate::id::SessionId;
 use crate::processor::{Owner, PrepRequest};
 use crate::protocol_event::ProtocolEvent;
-use crate::space::admission::{Source, Verdict, Write};
+use crate::space::admission::{Source, Write, WriteVerdict};
 use crate::time::Instant;
 use crate::wire::client::Request;
 use crate::wire::op::OpCode;
@@ -42,7 +42,7 @@ impl Service {
             }
             // `on_write` has already checked that there is room for a write of this server's own clients. An unknown
             // operation is refused below.
-            (None, _) | (_, Owner::Local) => Verdict::Admit,
+            (None, _) | (_, Owner::Local) => WriteVerdict::Admit,
         };
 
         let Some(lead) = &mut self.lead else { return };
@@ -129,13 +129,13 @@ impl LeaderService {
 }
 
 /// The error for a forwarded write that the ensemble has no room for.
-fn check_room(verdict: Verdict) -> Result<(), ZkError> {
+fn check_room(verdict: WriteVerdict) -> Result<(), ZkError> {
     match verdict {
-        Verdict::Admit => Ok(()),
-        Verdict::DoesNotFit => Err(ZkError::BadArguments),
+        WriteVerdict::Admit => Ok(()),
+        WriteVerdict::DoesNotFit => Err(ZkError::BadArguments),
         // The client's connection should be closed, but it is at a learner. Clients treat this error as if their
         // connection had ended.
-        Verdict::TryLater => Err(ZkError::ConnectionLoss),
+        WriteVerdict::TryLater => Err(ZkError::ConnectionLoss),
     }
 }
 

@@ -9,7 +9,7 @@
 use super::read_store::ReadStore;
 use crate::protocol_event::PhaseName;
 use crate::space::Room;
-use crate::space::admission::{self, Reserve, Rule, Verdict, Write};
+use crate::space::admission::{self, Reserve, Rule, Write, WriteVerdict};
 use crate::zab::Peer;
 
 /// The refusals of one server.
@@ -38,14 +38,14 @@ pub struct RefusedWrites {
 
 impl Refusals {
     /// Decides whether there is room for a write, and counts the write if there is none.
-    pub(super) fn admit(&mut self, peer: &Peer, store: &impl ReadStore, write: &Write<'_>) -> Verdict {
+    pub(super) fn admit(&mut self, peer: &Peer, store: &impl ReadStore, write: &Write<'_>) -> WriteVerdict {
         let Refusals { reserve, counts } = self;
         if peer.room().is_some_and(|room| admission::is_too_large(write.body.len(), room)) {
             counts.count += 1;
             counts.too_large_bytes = Some(write.body.len());
-            return Verdict::DoesNotFit;
+            return WriteVerdict::DoesNotFit;
         }
-        let Some(refusal) = peer.refusal() else { return Verdict::Admit };
+        let Some(refusal) = peer.refusal() else { return WriteVerdict::Admit };
 
         let room: Room = peer.room().copied().unwrap_or_default();
         let verdict = store.read(|state| {
@@ -53,10 +53,10 @@ impl Refusals {
             reserve.get_or_insert_with(|| Reserve::new(&state.tree)).admit(&rule, write)
         });
 
-        if verdict != Verdict::Admit {
+        if verdict != WriteVerdict::Admit {
             counts.count += 1;
         }
-        if verdict == Verdict::TryLater {
+        if verdict == WriteVerdict::TryLater {
             counts.disconnected += 1;
         }
         verdict

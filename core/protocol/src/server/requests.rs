@@ -12,7 +12,7 @@ use crate::error::ZkError;
 use crate::id::{ClientConnId, SessionId};
 use crate::input::Submission;
 use crate::processor::{Owner, eager_acl};
-use crate::space::admission::{Source, Verdict, Write};
+use crate::space::admission::{Source, Write, WriteVerdict};
 use crate::wire::client::Request;
 use crate::wire::op::OpCode;
 use crate::wire::peer::{Forwarded, PeerMsg};
@@ -67,12 +67,12 @@ impl Service {
 
         let source = Source::OwnClient;
         match self.refusals.admit(cx.peer, cx.store, &Write { session, op, body: &write.body, source }) {
-            Verdict::Admit => {}
-            Verdict::DoesNotFit => {
+            WriteVerdict::Admit => {}
+            WriteVerdict::DoesNotFit => {
                 self.reject_in_turn(cx, &write, ZkError::BadArguments);
                 return;
             }
-            Verdict::TryLater => {
+            WriteVerdict::TryLater => {
                 // Forget the connection now, so that its later requests are not carried out without this one.
                 self.forget_conn(conn);
                 close(cx.fx, conn, CloseReason::NoReserve);

@@ -54,7 +54,7 @@ const COPIES_PER_WRITE: u64 = 6;
 
 /// What becomes of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum WriteVerdict {
     Admit,
     /// The write has data for which there is no room. The client gets the error `BadArguments`.
     DoesNotFit,
@@ -120,7 +120,7 @@ struct NewZnode<'a> {
 /// What a write takes from each part of the reserve. `data` and `parents` are bytes, and `ephemerals` is a number of
 /// znodes.
 #[derive(Debug, Default)]
-struct Claim {
+struct ReserveClaim {
     data: usize,
     parents: usize,
     ephemerals: usize,
@@ -143,41 +143,41 @@ impl Reserve {
     }
 
     /// Decides about a write, and takes from the reserve what it needs.
-    pub(crate) fn admit(&mut self, rule: &Rule<'_>, write: &Write<'_>) -> Verdict {
+    pub(crate) fn admit(&mut self, rule: &Rule<'_>, write: &Write<'_>) -> WriteVerdict {
         // Admit a request that can't be decoded. The leader answers it with an error, and it stores nothing in the
         // tree.
-        let Ok(request) = Request::decode(write.op, write.body.clone()) else { return Verdict::Admit };
+        let Ok(request) = Request::decode(write.op, write.body.clone()) else { return WriteVerdict::Admit };
         if matches!(request, Request::CloseSession | Request::Reconfig { .. }) {
-            return Verdict::Admit;
+            return WriteVerdict::Admit;
         }
 
-        let mut claim = Claim::default();
+        let mut claim = ReserveClaim::default();
         rule.add_claim(&request, &mut claim);
 
         let has_no_reserve = rule.restriction == Restriction::AllButDeletes;
         if claim.is_large || claim.data as u64 > self.data || (has_no_reserve && claim.data > 0) {
-            return Verdict::DoesNotFit;
+            return WriteVerdict::DoesNotFit;
         }
         if claim.parents as u64 > self.parents {
-            return Verdict::DoesNotFit;
+            return WriteVerdict::DoesNotFit;
         }
         if has_no_reserve && claim.parents + claim.ephemerals > 0 {
-            return Verdict::TryLater;
+            return WriteVerdict::TryLater;
         }
         if claim.ephemerals > 0 && !self.has_ephemerals(rule.tree, write, claim.ephemerals) {
-            return Verdict::TryLater;
+            return WriteVerdict::TryLater;
         }
         // Deletes end the shortage, so they may use the part of the log that other writes must leave free.
         if !claim.frees {
             let has_room = self.take_log(rule, write.body.len());
             if !has_room {
-                return if claim.data > 0 { Verdict::DoesNotFit } else { Verdict::TryLater };
+                return if claim.data > 0 { WriteVerdict::DoesNotFit } else { WriteVerdict::TryLater };
             }
         }
 
         self.data -= claim.data as u64;
         self.parents -= claim.parents as u64;
-        Verdict::Admit
+        WriteVerdict::Admit
     }
 
     /// Whether the reserve has room for `count` more ephemeral znodes or containers. It compares the tree with the tree
@@ -233,7 +233,7 @@ pub(crate) struct Rule<'a> {
 }
 
 impl Rule<'_> {
-    fn add_claim(&self, request: &Request, claim: &mut Claim) {
+    fn add_claim(&self, request: &Request, claim: &mut ReserveClaim) {
         match request {
             Request::Create { op, path, data, acl, flags } => {
                 let is_container = *op == OpCode::CreateContainer;
@@ -278,7 +278,7 @@ impl Rule<'_> {
         }
     }
 
-    fn claim_create(&self, new: NewZnode<'_>, claim: &mut Claim) {
+    fn claim_create(&self, new: NewZnode<'_>, claim: &mut ReserveClaim) {
         let NewZnode { path, data_bytes, acl, flags, is_container } = new;
         let mode = CreateMode::from_flags(flags);
         let is_sequential = mode.is_some_and(CreateMode::is_sequential);
@@ -309,7 +309,7 @@ impl Rule<'_> {
         }
     }
 
-    fn claim_update(&self, path: &str, new: usize, claim: &mut Claim) {
+    fn claim_update(&self, path: &str, new: usize, claim: &mut ReserveClaim) {
         let node = self.tree.get(path);
         let old = node.map_or(0, |node| node.data_len());
         if self.restriction.allows_update(old, new) {
@@ -327,7 +327,7 @@ impl Rule<'_> {
 
     /// A setACL uses the part for parents, so it still works when the part for data is used up. An operator may need
     /// another ACL to delete znodes, or to lock a client out.
-    fn claim_set_acl(&self, path: &str, acl: &[Acl], claim: &mut Claim) {
+    fn claim_set_acl(&self, path: &str, acl: &[Acl], claim: &mut ReserveClaim) {
         let bytes = self.bytes_of_new(acl);
         if bytes > MAX_SMALL_BYTES {
             claim.is_large = true;

@@ -19,7 +19,7 @@ pub use crate::wire::shortage::{Resource, Restriction, Shortage};
 #[doc(hidden)]
 pub use disk::{Disk, MIN_RESERVE, Outlook, SnapshotAdvice};
 #[doc(hidden)]
-pub use planner::{Measurement, Plan, Planner};
+pub use planner::{Measurement, Planner, SpacePlan};
 
 use crate::tree::Tree;
 use serde::{Deserialize, Serialize};

@@ -26,7 +26,7 @@ pub struct Measurement<'a> {
 /// What follows from a measurement.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub struct Plan {
+pub struct SpacePlan {
     pub room: Room,
     pub advice: SnapshotAdvice,
     /// Whether a purge should run before it is due.
@@ -45,7 +45,7 @@ pub struct Planner {
 }
 
 impl Planner {
-    pub fn plan(&mut self, measured: &Measurement<'_>, now: Instant) -> Plan {
+    pub fn plan(&mut self, measured: &Measurement<'_>, now: Instant) -> SpacePlan {
         let Measurement { disks, resident, memory_limit, data, is_serving, .. } = *measured;
         let outlooks: Vec<Outlook> = disks.iter().map(Disk::outlook).collect();
         let complete_data = if is_serving { Some(data.in_memory()) } else { None };
@@ -70,7 +70,7 @@ impl Planner {
             wants_transaction: false,
         };
 
-        Plan {
+        SpacePlan {
             room,
             advice: if is_serving { advice(&outlooks) } else { SnapshotAdvice::WhenDue },
             wants_purge: outlooks.iter().any(|outlook| outlook.wants_purge),

@@ -12,13 +12,13 @@ use alloc::vec::Vec;
 const BLOCK_KEYS: i64 = 256;
 
 /// ACLs with their keys, in ascending order.
-type Block = Vec<(i64, Arc<[Acl]>)>;
+type AclBlock = Vec<(i64, Arc<[Acl]>)>;
 
 /// ACLs by key.
 #[derive(Clone, Debug, Default)]
 pub struct AclLists {
     /// Never contains an empty block.
-    blocks: BTreeMap<i64, Arc<Block>>,
+    blocks: BTreeMap<i64, Arc<AclBlock>>,
     bytes: usize,
 }
 

@@ -54,7 +54,7 @@ impl Changes<'_> {
 }
 
 /// The znode that a create of any kind makes.
-struct NewNode<'a> {
+struct CreatedNode<'a> {
     path: &'a str,
     data: Option<&'a Bytes>,
     acl: &'a [Acl],
@@ -133,16 +133,16 @@ impl Tree {
         match body {
             TxnBody::Create { v2, path, data, acl, ephemeral, parent_cversion } => {
                 let kind = if *ephemeral { NodeKind::Ephemeral(header.session) } else { NodeKind::Persistent };
-                let new = NewNode { path, data: data.as_ref(), acl, kind };
+                let new = CreatedNode { path, data: data.as_ref(), acl, kind };
                 let created = self.create(header, new, *parent_cversion, changes);
                 if *v2 { created } else { created.map(|_| Response::Path(path.clone())) }
             }
             TxnBody::CreateContainer { path, data, acl, parent_cversion } => {
-                let new = NewNode { path, data: data.as_ref(), acl, kind: NodeKind::Container };
+                let new = CreatedNode { path, data: data.as_ref(), acl, kind: NodeKind::Container };
                 self.create(header, new, *parent_cversion, changes)
             }
             TxnBody::CreateTtl { path, data, acl, parent_cversion, ttl_ms } => {
-                let new = NewNode { path, data: data.as_ref(), acl, kind: NodeKind::Ttl(*ttl_ms) };
+                let new = CreatedNode { path, data: data.as_ref(), acl, kind: NodeKind::Ttl(*ttl_ms) };
                 self.create(header, new, *parent_cversion, changes)
             }
             TxnBody::Delete { path, .. } => self.delete(header, path, changes),
@@ -168,11 +168,11 @@ impl Tree {
     fn create(
         &mut self,
         header: &TxnHeader,
-        new: NewNode<'_>,
+        new: CreatedNode<'_>,
         parent_cversion: i32,
         changes: &mut Changes<'_>,
     ) -> Outcome {
-        let NewNode { path, data, acl, kind } = new;
+        let CreatedNode { path, data, acl, kind } = new;
         let (parent_path, name) = path::split(path).ok_or(ZkError::BadArguments)?;
         if name.is_empty() {
             return Err(ZkError::BadArguments);

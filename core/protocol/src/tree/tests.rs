@@ -428,7 +428,7 @@ fn a_quota_always_counts_its_subtree() {
     }
     assert_eq!(
         tree.quota_above("/a").map(|(path, quota)| (path, quota.limits)),
-        Some(("/a", quota::Limits::default()))
+        Some(("/a", quota::QuotaLimits::default()))
     );
     assert_eq!(tree.quota_above("/ab").map(|(path, _)| path), None);
 }

@@ -1,7 +1,7 @@
 //! Frames: a 32-bit length (not counting itself), followed by that many bytes. Used on the client port and the election
 //! port, but not on the quorum port.
 
-use crate::wire::jute::{DecodeError, Fault, INT_SIZE};
+use crate::wire::jute::{DecodeError, FieldFault, INT_SIZE};
 use bytes::{Buf as _, BufMut, Bytes, BytesMut};
 
 /// Takes the first complete frame out of `buf` and returns its payload without the length.
@@ -15,7 +15,7 @@ pub fn split_frame(buf: &mut BytesMut, max: usize) -> Result<Option<Bytes>, Deco
     let Some(head) = buf.first_chunk::<INT_SIZE>() else { return Ok(None) };
     let length = i32::from_be_bytes(*head);
     let Some(size) = usize::try_from(length).ok().filter(|size| *size <= max) else {
-        return Err(DecodeError::new("frame", 0, Fault::Length { length: i64::from(length), limit: max }));
+        return Err(DecodeError::new("frame", 0, FieldFault::Length { length: i64::from(length), limit: max }));
     };
 
     if buf.len() - INT_SIZE < size {
@@ -78,7 +78,7 @@ mod tests {
             let got = split_frame(&mut buf, 3);
             let want = want
                 .map(|f: Option<&[u8]>| f.map(Bytes::copy_from_slice))
-                .map_err(|length| DecodeError::new("frame", 0, Fault::Length { length, limit: 3 }));
+                .map_err(|length| DecodeError::new("frame", 0, FieldFault::Length { length, limit: 3 }));
             assert_eq!(got, want, "{bytes:?}");
             if !matches!(got, Ok(Some(_))) {
                 assert_eq!(buf, bytes, "left as it was");

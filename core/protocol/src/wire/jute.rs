@@ -48,12 +48,12 @@ pub struct DecodeError {
     /// Where it starts, in bytes from the start of the decoded data.
     pub at: usize,
     /// What is wrong.
-    pub fault: Fault,
+    pub fault: FieldFault,
 }
 
 /// What can be wrong with a field.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub enum FieldFault {
     /// The data ends inside the field.
     Short {
         /// The number of bytes needed.
@@ -96,7 +96,7 @@ pub enum Fault {
 
 impl DecodeError {
     /// An error in the field `what` at byte `at`.
-    pub const fn new(what: &'static str, at: usize, fault: Fault) -> DecodeError {
+    pub const fn new(what: &'static str, at: usize, fault: FieldFault) -> DecodeError {
         DecodeError { what, at, fault }
     }
 }
@@ -106,18 +106,18 @@ impl fmt::Display for DecodeError {
         let DecodeError { what, at, fault } = self;
         write!(f, "{what} at byte {at}: ")?;
         match fault {
-            Fault::Short { need, have } => write!(f, "needs {need} bytes, only {have} are left"),
-            Fault::Length { length, limit } => write!(f, "unreasonable length {length}, the limit is {limit}"),
-            Fault::Count { count, most } => write!(f, "unreasonable count {count}, at most {most} fit"),
-            Fault::Null => write!(f, "unexpected null"),
-            Fault::Unknown(value) => write!(f, "unknown value {value}"),
-            Fault::Trailing(bytes) => write!(f, "{bytes} additional bytes after the record"),
-            Fault::TooOld(bytes) => write!(
+            FieldFault::Short { need, have } => write!(f, "needs {need} bytes, only {have} are left"),
+            FieldFault::Length { length, limit } => write!(f, "unreasonable length {length}, the limit is {limit}"),
+            FieldFault::Count { count, most } => write!(f, "unreasonable count {count}, at most {most} fit"),
+            FieldFault::Null => write!(f, "unexpected null"),
+            FieldFault::Unknown(value) => write!(f, "unknown value {value}"),
+            FieldFault::Trailing(bytes) => write!(f, "{bytes} additional bytes after the record"),
+            FieldFault::TooOld(bytes) => write!(
                 f,
                 "{bytes} bytes: the learner speaks a protocol from before ZooKeeper 3.4, which is not supported"
             ),
-            Fault::Expected(value) => write!(f, "{value} expected"),
-            Fault::Checksum { stored, computed } => {
+            FieldFault::Expected(value) => write!(f, "{value} expected"),
+            FieldFault::Checksum { stored, computed } => {
                 write!(f, "checksum mismatch: {stored:#x} stored, {computed:#x} computed")
             }
         }
@@ -174,7 +174,7 @@ impl Reader {
     pub const fn finish(&self, what: &'static str) -> Result<(), DecodeError> {
         match self.remaining() {
             0 => Ok(()),
-            bytes => Err(DecodeError::new(what, self.at, Fault::Trailing(bytes))),
+            bytes => Err(DecodeError::new(what, self.at, FieldFault::Trailing(bytes))),
         }
     }
 
@@ -184,7 +184,7 @@ impl Reader {
                 self.at += N;
                 Ok(*bytes)
             }
-            None => Err(DecodeError::new(what, self.at, Fault::Short { need: N, have: self.remaining() })),
+            None => Err(DecodeError::new(what, self.at, FieldFault::Short { need: N, have: self.remaining() })),
         }
     }
 
@@ -234,12 +234,16 @@ impl Reader {
         let need = match usize::try_from(length) {
             Ok(need) if need <= self.limit => need,
             _ => {
-                return Err(DecodeError::new(what, at, Fault::Length { length: i64::from(length), limit: self.limit }));
+                return Err(DecodeError::new(
+                    what,
+                    at,
+                    FieldFault::Length { length: i64::from(length), limit: self.limit },
+                ));
             }
         };
         let have = self.remaining();
         if need > have {
-            return Err(DecodeError::new(what, at, Fault::Short { need, have }));
+            return Err(DecodeError::new(what, at, FieldFault::Short { need, have }));
         }
         Ok(Some(need))
     }
@@ -248,7 +252,7 @@ impl Reader {
     pub fn bytes(&mut self, length: usize, what: &'static str) -> Result<Bytes, DecodeError> {
         let have = self.remaining();
         if length > have {
-            return Err(DecodeError::new(what, self.at, Fault::Short { need: length, have }));
+            return Err(DecodeError::new(what, self.at, FieldFault::Short { need: length, have }));
         }
         let from = self.at;
         self.at += length;
@@ -280,7 +284,7 @@ impl Reader {
     /// A string that must not be null.
     pub fn ustring(&mut self, what: &'static str) -> Result<String, DecodeError> {
         let at = self.at;
-        self.opt_ustring(what)?.ok_or(DecodeError::new(what, at, Fault::Null))
+        self.opt_ustring(what)?.ok_or(DecodeError::new(what, at, FieldFault::Null))
     }
 
     /// The number of elements, of which each has at least `element` bytes. `None` is null. Never more than could fit
@@ -294,7 +298,7 @@ impl Reader {
         let most = self.remaining() / element.max(1);
         match usize::try_from(count) {
             Ok(elements) if elements <= most => Ok(Some(elements)),
-            _ => Err(DecodeError::new(what, at, Fault::Count { count, most })),
+            _ => Err(DecodeError::new(what, at, FieldFault::Count { count, most })),
         }
     }
 
@@ -321,7 +325,7 @@ impl Reader {
         read: impl FnMut(&mut Reader) -> Result<T, DecodeError>,
     ) -> Result<Vec<T>, DecodeError> {
         let at = self.at;
-        self.opt_vector(element, what, read)?.ok_or(DecodeError::new(what, at, Fault::Null))
+        self.opt_vector(element, what, read)?.ok_or(DecodeError::new(what, at, FieldFault::Null))
     }
 
     /// A vector of strings. Neither the vector nor a string may be null.
@@ -430,10 +434,10 @@ mod tests {
     #[test]
     fn lengths_are_checked_before_anything_else() {
         for (bytes, fault) in [
-            (&[0xff, 0xff, 0xff, 0xfe][..], Fault::Length { length: -2, limit: MAX_FIELD }),
-            (&[0x7f, 0xff, 0xff, 0xff], Fault::Length { length: 0x7fff_ffff, limit: MAX_FIELD }),
-            (&[0, 0, 0, 2, b'x'], Fault::Short { need: 2, have: 1 }),
-            (&[0, 0, 0], Fault::Short { need: 4, have: 3 }),
+            (&[0xff, 0xff, 0xff, 0xfe][..], FieldFault::Length { length: -2, limit: MAX_FIELD }),
+            (&[0x7f, 0xff, 0xff, 0xff], FieldFault::Length { length: 0x7fff_ffff, limit: MAX_FIELD }),
+            (&[0, 0, 0, 2, b'x'], FieldFault::Short { need: 2, have: 1 }),
+            (&[0, 0, 0], FieldFault::Short { need: 4, have: 3 }),
         ] {
             let err = Err(DecodeError::new("path", 0, fault));
             assert_eq!(reader(bytes).ustring("path"), err);
@@ -442,16 +446,16 @@ mod tests {
         let mut exact = Reader::with_limit(Bytes::from_static(&[0, 0, 0, 3, 1, 2, 3]), 3);
         assert_eq!(exact.buffer("data").unwrap().unwrap(), [1, 2, 3].as_slice());
         let mut over = Reader::with_limit(Bytes::from_static(&[0, 0, 0, 3, 1, 2, 3]), 2);
-        assert_eq!(over.buffer("data").unwrap_err().fault, Fault::Length { length: 3, limit: 2 });
+        assert_eq!(over.buffer("data").unwrap_err().fault, FieldFault::Length { length: 3, limit: 2 });
     }
 
     #[test]
     fn counts_can_not_claim_more_than_is_there() {
         for (count, fault) in [
-            ([0x7f, 0xff, 0xff, 0xff], Fault::Count { count: 0x7fff_ffff, most: 1 }),
-            ([0, 0, 0, 2], Fault::Count { count: 2, most: 1 }),
-            ([0xff, 0xff, 0xff, 0xfe], Fault::Count { count: -2, most: 1 }),
-            ([0xff, 0xff, 0xff, 0xff], Fault::Null),
+            ([0x7f, 0xff, 0xff, 0xff], FieldFault::Count { count: 0x7fff_ffff, most: 1 }),
+            ([0, 0, 0, 2], FieldFault::Count { count: 2, most: 1 }),
+            ([0xff, 0xff, 0xff, 0xfe], FieldFault::Count { count: -2, most: 1 }),
+            ([0xff, 0xff, 0xff, 0xff], FieldFault::Null),
         ] {
             let mut bytes = count.to_vec();
             bytes.extend([0, 0, 0, 0]);

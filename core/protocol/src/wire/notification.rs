@@ -2,7 +2,7 @@
 
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::wire::frame::frame;
-use crate::wire::jute::{DecodeError, Fault, INT_SIZE, LONG_SIZE, Put, Reader};
+use crate::wire::jute::{DecodeError, FieldFault, INT_SIZE, LONG_SIZE, Put, Reader};
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -127,7 +127,7 @@ impl Notification {
         let mut reader = Reader::with_limit(payload, MAX_MESSAGE);
         let code = reader.int("state")?;
         let Some(state) = ServerState::from_code(code) else {
-            return Err(DecodeError::new("state", 0, Fault::Unknown(i64::from(code))));
+            return Err(DecodeError::new("state", 0, FieldFault::Unknown(i64::from(code))));
         };
         let leader = reader.server("leader")?;
         let zxid = reader.zxid("zxid")?;
@@ -195,13 +195,13 @@ impl InitialMessage {
             return Ok(Some(InitialMessage { server: ServerId(form), addresses: Vec::new() }));
         }
         if form != ONE_ADDRESS && form != SEVERAL_ADDRESSES {
-            return Err(DecodeError::new("initial message's form", 0, Fault::Unknown(form)));
+            return Err(DecodeError::new("initial message's form", 0, FieldFault::Unknown(form)));
         }
 
         let Ok(server) = head.try_get_i64() else { return Ok(None) };
         let Ok(length) = head.try_get_i32() else { return Ok(None) };
         let Some(size) = usize::try_from(length).ok().filter(|size| (1..=MAX_ADDRESS_BYTES).contains(size)) else {
-            let fault = Fault::Length { length: i64::from(length), limit: MAX_ADDRESS_BYTES };
+            let fault = FieldFault::Length { length: i64::from(length), limit: MAX_ADDRESS_BYTES };
             return Err(DecodeError::new("initial message's address", ADDRESS_LENGTH_AT, fault));
         };
         let Some(bytes) = head.get(..size) else { return Ok(None) };
@@ -265,7 +265,7 @@ mod tests {
         let mut unknown = BytesMut::from(&cut_at(44, &[])[..]);
         unknown[3] = 9;
         let e = Notification::decode(unknown.freeze()).unwrap_err();
-        assert_eq!(e, DecodeError::new("state", 0, Fault::Unknown(9)));
+        assert_eq!(e, DecodeError::new("state", 0, FieldFault::Unknown(9)));
     }
 
     #[test]

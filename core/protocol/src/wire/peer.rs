@@ -3,7 +3,7 @@
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use crate::wire::client::Request;
 use crate::wire::frame::put_frame;
-use crate::wire::jute::{BOOL_SIZE, DecodeError, Fault, INT_SIZE, LONG_SIZE, MAX_FIELD, NULL, Put, Reader};
+use crate::wire::jute::{BOOL_SIZE, DecodeError, FieldFault, INT_SIZE, LONG_SIZE, MAX_FIELD, NULL, Put, Reader};
 use crate::wire::op::OpCode;
 use crate::wire::record::Id;
 use crate::wire::shortage::Shortage;
@@ -253,7 +253,7 @@ impl LearnerInfo {
     fn decode(data: Option<Bytes>) -> Result<LearnerInfo, DecodeError> {
         let mut reader = Reader::new(data.unwrap_or_default());
         if reader.remaining() < LearnerInfo::MIN_SIZE {
-            return Err(DecodeError::new("LearnerInfo", 0, Fault::TooOld(reader.remaining())));
+            return Err(DecodeError::new("LearnerInfo", 0, FieldFault::TooOld(reader.remaining())));
         }
 
         let server = reader.server("LearnerInfo's serverid")?;
@@ -405,12 +405,12 @@ impl Default for Limits {
 pub struct PacketDecoder {
     sender: Sender,
     limits: Limits,
-    position: Position,
+    position: BufferPosition,
 }
 
 /// The decoder's position in the buffer, in bytes from its start.
 #[derive(Clone, Debug)]
-enum Position {
+enum BufferPosition {
     /// At the start of a packet.
     Head,
     /// At the start of the authinfo, which is the list of identities at the end of each packet.
@@ -428,12 +428,12 @@ enum Position {
 impl PacketDecoder {
     /// A decoder for a connection on which `sender` sends, starting with its first byte.
     pub const fn new(sender: Sender, limits: Limits) -> PacketDecoder {
-        PacketDecoder { sender, limits, position: Position::Head }
+        PacketDecoder { sender, limits, position: BufferPosition::Head }
     }
 
     /// While a SNAP is arriving: takes the next part of its body out of `buf`. The message will have only the rest.
     pub fn take_snapshot_part(&mut self, buf: &mut BytesMut) -> Option<Bytes> {
-        let Position::Body { scanner, .. } = &mut self.position else { return None };
+        let BufferPosition::Body { scanner, .. } = &mut self.position else { return None };
         Some(scanner.take_scanned(buf))
     }
 
@@ -445,7 +445,7 @@ impl PacketDecoder {
     /// packet is unknown.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<PeerMsg>, DecodeError> {
         // Most packets are an ACK or a COMMIT, with neither data nor identities.
-        if matches!(self.position, Position::Head)
+        if matches!(self.position, BufferPosition::Head)
             && let Some(packet) = buf.first_chunk::<EMPTY_PACKET_SIZE>()
             && packet.ends_with(&TWO_NULLS)
             && let Some(message) = ack_or_commit(packet)
@@ -456,48 +456,48 @@ impl PacketDecoder {
 
         loop {
             self.position = match self.position {
-                Position::Head => match length(buf, LENGTH_AT, "packet's data", self.limits.field)? {
-                    Some(size) => Position::Auth { at: DATA_AT + size },
+                BufferPosition::Head => match length(buf, LENGTH_AT, "packet's data", self.limits.field)? {
+                    Some(size) => BufferPosition::Auth { at: DATA_AT + size },
                     None => return Ok(None),
                 },
-                Position::Auth { at } => match int(buf, at) {
+                BufferPosition::Auth { at } => match int(buf, at) {
                     Some(count) => self.after_auth_count(at, count)?,
                     None => return Ok(None),
                 },
-                Position::Strings { at, left: 0, .. } => Position::Whole { end: at },
-                Position::Strings { at, left, data_end } => {
+                BufferPosition::Strings { at, left: 0, .. } => BufferPosition::Whole { end: at },
+                BufferPosition::Strings { at, left, data_end } => {
                     // All identities together must stay within the limit.
                     let Some(most) = self.limits.field.checked_sub(at - data_end) else {
-                        let fault = Fault::Expected("a smaller list of identities");
+                        let fault = FieldFault::Expected("a smaller list of identities");
                         return Err(DecodeError::new("packet's authinfo", data_end, fault));
                     };
                     match length(buf, at, "packet's authinfo", most)? {
-                        Some(size) => Position::Strings { at: at + INT_SIZE + size, left: left - 1, data_end },
+                        Some(size) => BufferPosition::Strings { at: at + INT_SIZE + size, left: left - 1, data_end },
                         None => return Ok(None),
                     }
                 }
-                Position::Whole { end } if buf.len() < end => return Ok(None),
-                Position::Whole { end } => {
-                    self.position = Position::Head;
+                BufferPosition::Whole { end } if buf.len() < end => return Ok(None),
+                BufferPosition::Whole { end } => {
+                    self.position = BufferPosition::Head;
                     match self.take_packet(buf, end)? {
                         PeerMsg::Snap { zxid, .. } => {
-                            Position::Body { zxid, scanner: BodyScanner::new(self.limits.snapshot) }
+                            BufferPosition::Body { zxid, scanner: BodyScanner::new(self.limits.snapshot) }
                         }
                         message => return Ok(Some(message)),
                     }
                 }
-                Position::Body { zxid, ref mut scanner } => match scanner.scan(buf)? {
-                    Some(size) => Position::BodyEnd { zxid, size },
+                BufferPosition::Body { zxid, ref mut scanner } => match scanner.scan(buf)? {
+                    Some(size) => BufferPosition::BodyEnd { zxid, size },
                     None => return Ok(None),
                 },
-                Position::BodyEnd { zxid, size } => {
+                BufferPosition::BodyEnd { zxid, size } => {
                     let rest = buf.get(size..).unwrap_or_default();
                     let Some(end) = rest.first_chunk::<{ SNAP_END.len() }>() else { return Ok(None) };
                     if end != SNAP_END {
-                        return Err(DecodeError::new("end of SNAP", size, Fault::Expected("\"BenWasHere\"")));
+                        return Err(DecodeError::new("end of SNAP", size, FieldFault::Expected("\"BenWasHere\"")));
                     }
 
-                    self.position = Position::Head;
+                    self.position = BufferPosition::Head;
                     let body = buf.split_to(size).freeze();
                     buf.advance(SNAP_END.len());
                     return Ok(Some(PeerMsg::Snap { zxid, body }));
@@ -507,16 +507,16 @@ impl PacketDecoder {
     }
 
     /// The position after the number of identities, which is `count` and starts at `at`.
-    fn after_auth_count(&self, at: usize, count: i32) -> Result<Position, DecodeError> {
+    fn after_auth_count(&self, at: usize, count: i32) -> Result<BufferPosition, DecodeError> {
         if count == NULL {
-            return Ok(Position::Whole { end: at + INT_SIZE });
+            return Ok(BufferPosition::Whole { end: at + INT_SIZE });
         }
         let Ok(identities) = u32::try_from(count) else {
-            let fault = Fault::Count { count, most: self.limits.field / Id::MIN_SIZE };
+            let fault = FieldFault::Count { count, most: self.limits.field / Id::MIN_SIZE };
             return Err(DecodeError::new("packet's authinfo", at, fault));
         };
         // Each has two strings: a scheme and an id.
-        Ok(Position::Strings { at: at + INT_SIZE, left: u64::from(identities) * 2, data_end: at })
+        Ok(BufferPosition::Strings { at: at + INT_SIZE, left: u64::from(identities) * 2, data_end: at })
     }
 
     /// Takes the complete packet that ends at `end` out of `buf`. The frequent kinds need no general decoding.
@@ -559,7 +559,9 @@ impl PacketDecoder {
             kind::DIFF => PeerMsg::Diff { target: zxid },
             kind::TRUNC => PeerMsg::Trunc { to: zxid },
             kind::SNAP if from_leader => PeerMsg::Snap { zxid, body: Bytes::new() },
-            kind::SNAP => return Err(DecodeError::new("packet's type", 0, Fault::Expected("a type other than SNAP"))),
+            kind::SNAP => {
+                return Err(DecodeError::new("packet's type", 0, FieldFault::Expected("a type other than SNAP")));
+            }
             kind::NEWLEADER => PeerMsg::NewLeader {
                 epoch: zxid.epoch(),
                 config: String::from_utf8_lossy(&data.unwrap_or_default()).into_owned(),
@@ -606,7 +608,7 @@ impl PacketDecoder {
 
 /// A reader for the data of a packet, which must not be null.
 fn fields_of(data: Option<Bytes>, what: &'static str) -> Result<Reader, DecodeError> {
-    data.map(Reader::new).ok_or(DecodeError::new(what, LENGTH_AT, Fault::Null))
+    data.map(Reader::new).ok_or(DecodeError::new(what, LENGTH_AT, FieldFault::Null))
 }
 
 /// Decodes the data of a learner's PING: sessions with their timeouts in milliseconds.
@@ -657,7 +659,7 @@ fn length(buf: &[u8], at: usize, what: &'static str, limit: usize) -> Result<Opt
         Some(NULL) => Ok(Some(0)),
         Some(length) => match usize::try_from(length) {
             Ok(size) if size <= limit => Ok(Some(size)),
-            _ => Err(DecodeError::new(what, at, Fault::Length { length: i64::from(length), limit })),
+            _ => Err(DecodeError::new(what, at, FieldFault::Length { length: i64::from(length), limit })),
         },
     }
 }

@@ -2,7 +2,7 @@
 //! `disk/snapshot/mod.rs` describes the rest of a file, in which these are parts 2 to 5.
 
 use crate::id::Zxid;
-use crate::wire::jute::{DecodeError, Fault, INT_SIZE, LONG_SIZE, MAX_STORED, NULL, Put, Reader};
+use crate::wire::jute::{DecodeError, FieldFault, INT_SIZE, LONG_SIZE, MAX_STORED, NULL, Put, Reader};
 use crate::wire::record::{Acl, SessionEntry};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -397,7 +397,7 @@ impl BodyScanner {
             return Ok(());
         }
         let length = i64::try_from(size).unwrap_or(i64::MAX);
-        Err(DecodeError::new("snapshot body", 0, Fault::Length { length, limit: self.most }))
+        Err(DecodeError::new("snapshot body", 0, FieldFault::Length { length, limit: self.most }))
     }
 }
 
@@ -470,7 +470,7 @@ fn count(buf: &[u8], at: usize, what: &'static str) -> Result<Option<u32>, Decod
     let Some(count) = int(buf, at) else { return Ok(None) };
     match u32::try_from(count) {
         Ok(count) if count <= MAX_COUNT => Ok(Some(count)),
-        _ => Err(DecodeError::new(what, at, Fault::Count { count, most: widen(MAX_COUNT) })),
+        _ => Err(DecodeError::new(what, at, FieldFault::Count { count, most: widen(MAX_COUNT) })),
     }
 }
 
@@ -483,7 +483,7 @@ fn length(buf: &[u8], at: usize, what: &'static str) -> Result<Option<usize>, De
     match usize::try_from(length) {
         // This is independent of jute.maxbuffer, since no transaction can contain more.
         Ok(size) if size <= MAX_STORED => Ok(Some(size)),
-        _ => Err(DecodeError::new(what, at, Fault::Length { length: i64::from(length), limit: MAX_STORED })),
+        _ => Err(DecodeError::new(what, at, FieldFault::Length { length: i64::from(length), limit: MAX_STORED })),
     }
 }
 

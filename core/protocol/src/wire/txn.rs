@@ -2,7 +2,7 @@
 //! [`TxnDigest`].
 
 use crate::id::{SessionId, Zxid};
-use crate::wire::jute::{BOOL_SIZE, DecodeError, Fault, INT_SIZE, LONG_SIZE, Put, Reader};
+use crate::wire::jute::{BOOL_SIZE, DecodeError, FieldFault, INT_SIZE, LONG_SIZE, Put, Reader};
 use crate::wire::op::OpCode;
 use crate::wire::record::Acl;
 use alloc::string::String;
@@ -353,7 +353,7 @@ impl TxnBody {
     fn decode_member(reader: &mut Reader) -> Result<TxnBody, DecodeError> {
         let type_code = reader.int("member type")?;
         let at = reader.position();
-        let data = reader.buffer("member")?.ok_or(DecodeError::new("member", at, Fault::Null))?;
+        let data = reader.buffer("member")?.ok_or(DecodeError::new("member", at, FieldFault::Null))?;
 
         let mut member = Reader::new(data);
         let body = TxnBody::decode_single(type_code, &mut member)?;
@@ -373,7 +373,8 @@ impl TxnBody {
             return Ok(TxnBody::Error { code: reader.int("error code")? });
         }
 
-        let unknown = DecodeError::new("transaction type", reader.position(), Fault::Unknown(i64::from(type_code)));
+        let unknown =
+            DecodeError::new("transaction type", reader.position(), FieldFault::Unknown(i64::from(type_code)));
         let Some(op) = OpCode::from_code(type_code) else { return Err(unknown) };
         Ok(match op {
             OpCode::Create | OpCode::Create2 => {

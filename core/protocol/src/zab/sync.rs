@@ -19,7 +19,7 @@ use crate::zab::history::History;
 
 /// How to synchronise a learner: first the head (DIFF, TRUNC or SNAP), then every entry after `from`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Plan {
+pub struct SyncPlan {
     /// DIFF, TRUNC or SNAP.
     pub kind: SyncKind,
     /// The zxid in the head: the target of DIFF, the end of the log after TRUNC, the state's zxid for SNAP.
@@ -32,11 +32,11 @@ pub struct Plan {
 
 /// Plans for a learner whose log ends at `peer`. Everything up to `committed` may be treated as committed. Before the
 /// leader is established this is the whole history, because a quorum's acknowledgements of NEWLEADER commit it.
-pub fn plan(peer: Zxid, history: &History, committed: Zxid) -> Plan {
+pub fn plan(peer: Zxid, history: &History, committed: Zxid) -> SyncPlan {
     let oldest = history.first().filter(|first| *first <= committed).unwrap_or(committed);
-    let diff = Plan { kind: SyncKind::Diff, zxid: committed, from: peer, oldest };
-    let trunc = |to| Plan { kind: SyncKind::Trunc, zxid: to, from: to, oldest };
-    let snap = Plan { kind: SyncKind::Snap, zxid: committed, from: committed, oldest };
+    let diff = SyncPlan { kind: SyncKind::Diff, zxid: committed, from: peer, oldest };
+    let trunc = |to| SyncPlan { kind: SyncKind::Trunc, zxid: to, from: to, oldest };
+    let snap = SyncPlan { kind: SyncKind::Snap, zxid: committed, from: committed, oldest };
     let is_at_epoch_start = peer.counter() == 0;
 
     // A zxid names one transaction, and a log has all that came before its end. So logs with the same end are equal.

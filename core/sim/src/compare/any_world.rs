@@ -20,7 +20,7 @@ pub enum AnyWorld {
     /// ZooKeeper's world.
     ZooKeeper(Box<sim::World>),
     /// A compared protocol.
-    Compared(Box<compare::World>),
+    Compared(Box<compare::ComparedWorld>),
 }
 
 /// Calls a method of either world.
@@ -36,7 +36,7 @@ macro_rules! either {
 impl AnyWorld {
     /// A world at time 0, before its first event.
     pub fn new(spec: WorldSpec) -> AnyWorld {
-        match compare::World::new(spec.clone()) {
+        match compare::ComparedWorld::new(spec.clone()) {
             Some(world) => AnyWorld::Compared(Box::new(world)),
             None => AnyWorld::ZooKeeper(Box::new(sim::World::new(spec))),
         }

@@ -4,7 +4,7 @@
 //! After every event, each server may crash or return. That leads to all subsets of crashed servers, all orders of their
 //! return, and further crashes during termination and recovery. Each situation is played once to its end.
 
-use crate::compare::World;
+use crate::compare::ComparedWorld;
 use crate::compare::machine::CheckedState;
 use crate::compare::tests::{answer, ask, connect, run, world};
 use crate::sim::command::Command;
@@ -119,7 +119,7 @@ fn total_failure(sites: &[Site]) -> Endings {
 /// One transaction, and what has happened to its servers.
 #[derive(Clone)]
 struct Situation {
-    world: World,
+    world: ComparedWorld,
     coordinator: usize,
     sites: [Site; SERVERS],
 }

@@ -1,8 +1,8 @@
 //! Carries out commands in a world of a compared protocol.
 
-use crate::compare::World;
+use crate::compare::ComparedWorld;
 use crate::compare::messages::Write;
-use crate::compare::world::{Actor, Path};
+use crate::compare::world::{ComparedClient, Path};
 use crate::sim::CommandError;
 use crate::sim::command::{ClientId, Command, Operation};
 use crate::sim::fault::{Fault, MessageAct};
@@ -15,7 +15,7 @@ use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::client::Request;
 use zebu_stream::message::ClientRequest;
 
-impl World {
+impl ComparedWorld {
     /// Carries out a command, between two events.
     ///
     /// # Errors
@@ -40,7 +40,7 @@ impl World {
                 self.lose(LossReason::ConnectionClosed, |p| (p.from, p.to) == (a, b) || (p.from, p.to) == (b, a));
             }
             Command::Connect { client, server } => {
-                let actor = Actor { home: *server, ended: false, waiting: None, transcript: Vec::new() };
+                let actor = ComparedClient { home: *server, ended: false, waiting: None, transcript: Vec::new() };
                 self.clients.insert(*client, actor);
             }
             Command::CloseSession { client } | Command::KillClient { client } => {

@@ -40,7 +40,7 @@ mod tests;
 
 pub use any_world::AnyWorld;
 pub use outcome::RequestOutcome;
-pub use world::World;
+pub use world::ComparedWorld;
 pub use write_cost::WriteCost;
 
 /// The scenarios that show the same crash with six protocols, in the order in which the lab shows them.

@@ -53,8 +53,8 @@ pub(super) struct PaperZab {
     id: ServerId,
     /// All servers, this one included.
     all: Vec<ServerId>,
-    disk: Disk,
-    state: State,
+    disk: PaperZabDisk,
+    state: PaperZabState,
     /// The number of ticks since each other server was heard from.
     ticks_silent: BTreeMap<ServerId, u32>,
     /// The established leader that each other server reports.
@@ -71,7 +71,7 @@ pub(super) struct PaperZab {
 
 /// What survives a crash.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Disk {
+struct PaperZabDisk {
     /// The epoch of the last acknowledged NEWEPOCH (the paper's `f.p`).
     promised: Epoch,
     /// The epoch of the last acknowledged NEWLEADER (`f.a`).
@@ -81,15 +81,15 @@ struct Disk {
 }
 
 #[derive(Clone, Debug, Serialize)]
-enum State {
+enum PaperZabState {
     Looking,
-    Leading(Leadership),
+    Leading(PaperZabLeadership),
     Following { leader: ServerId, phase: PhaseName },
 }
 
 /// The state of a leader or prospective leader, in the order in which the steps fill it.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Leadership {
+struct PaperZabLeadership {
     /// The new epoch (`e'`), once step l.1.1 has chosen it.
     epoch: Option<Epoch>,
     /// The last promise of each server, from its CEPOCH.
@@ -183,7 +183,7 @@ impl PaperZab {
     /// Step f.1.1: the follower tells the prospective leader its last promise.
     fn follow(&mut self, leader: ServerId, out: &mut Output<'_>) {
         out.step(StepKind::FollowsProspect, StepId::Nothing, StepValue::Nothing, &[leader]);
-        self.state = State::Following { leader, phase: PhaseName::Discovery };
+        self.state = PaperZabState::Following { leader, phase: PhaseName::Discovery };
         send(out, leader, Msg::CEpoch(self.disk.promised));
     }
 
@@ -191,7 +191,7 @@ impl PaperZab {
     fn lead(&mut self, reachable: &[ServerId], out: &mut Output<'_>) {
         out.step(StepKind::Prospect, last_zxid(&self.disk.history), StepValue::Nothing, reachable);
         let followers = BTreeMap::from([(self.id, self.disk.promised)]);
-        self.state = State::Leading(Leadership { followers, ..Leadership::default() });
+        self.state = PaperZabState::Leading(PaperZabLeadership { followers, ..PaperZabLeadership::default() });
 
         for (from, promised) in core::mem::take(&mut self.early_followers) {
             self.on_cepoch(from, promised, out);
@@ -202,14 +202,14 @@ impl PaperZab {
     fn on_cepoch(&mut self, from: ServerId, promised: Epoch, out: &mut Output<'_>) {
         let quorum = self.quorum();
         let leadership = match &mut self.state {
-            State::Leading(leadership) => leadership,
+            PaperZabState::Leading(leadership) => leadership,
             // The follower's oracle may name this server before its own oracle does. The follower doesn't repeat its
             // CEPOCH until it times out, so the message is kept.
-            State::Looking => {
+            PaperZabState::Looking => {
                 self.early_followers.insert(from, promised);
                 return;
             }
-            State::Following { .. } => return,
+            PaperZabState::Following { .. } => return,
         };
         leadership.followers.insert(from, promised);
         // A follower that starts again gets no proposals until it has been sent NEWLEADER again.
@@ -259,7 +259,7 @@ impl PaperZab {
     /// Step l.1.2: with ACK-E from a quorum, the leader chooses the initial history of its epoch.
     fn on_ack_epoch(&mut self, from: ServerId, promise: Promise, out: &mut Output<'_>) {
         let quorum = self.quorum();
-        let State::Leading(leadership) = &mut self.state else { return };
+        let PaperZabState::Leading(leadership) = &mut self.state else { return };
         let epoch = promise.epoch;
         if leadership.epoch != Some(epoch) {
             return;
@@ -304,7 +304,7 @@ impl PaperZab {
 impl PaperZab {
     /// Step l.2.1: the leader proposes the initial history to the followers that have promised its epoch.
     fn propose_initial_history(&mut self, epoch: Epoch, history: Vec<ZabTxn>, out: &mut Output<'_>) {
-        let State::Leading(leadership) = &mut self.state else { return };
+        let PaperZabState::Leading(leadership) = &mut self.state else { return };
         leadership.members = leadership.histories.keys().copied().filter(|server| *server != self.id).collect();
         leadership.histories.clear();
 
@@ -337,14 +337,14 @@ impl PaperZab {
         self.disk.history = history;
         out.written = true;
 
-        self.state = State::Following { leader: from, phase: PhaseName::Synchronization };
+        self.state = PaperZabState::Following { leader: from, phase: PhaseName::Synchronization };
         send(out, from, Msg::AckLeader(epoch, last_zxid(&self.disk.history)));
     }
 
     /// Step l.2.2: with ACK-LD from a quorum, the leader is established, and commits the initial history.
     fn on_ack_leader(&mut self, from: ServerId, epoch: Epoch, upto: Zxid, out: &mut Output<'_>) {
         let quorum = self.quorum();
-        let State::Leading(leadership) = &mut self.state else { return };
+        let PaperZabState::Leading(leadership) = &mut self.state else { return };
         if leadership.epoch != Some(epoch) || !leadership.fixed {
             return;
         }
@@ -377,7 +377,7 @@ impl PaperZab {
         if !self.has_history_of(from, epoch) {
             return;
         }
-        self.state = State::Following { leader: from, phase: PhaseName::Broadcast };
+        self.state = PaperZabState::Following { leader: from, phase: PhaseName::Broadcast };
         self.deliver(upto, out);
         self.forward_requests(out);
     }
@@ -396,7 +396,7 @@ impl PaperZab {
 
     /// Step l.3.1: the leader gives a write the next zxid, and proposes it. It doesn't wait for earlier proposals.
     fn propose(&mut self, origin: ServerId, request_id: RequestId, write: Write, out: &mut Output<'_>) {
-        let State::Leading(leadership) = &mut self.state else { return };
+        let PaperZabState::Leading(leadership) = &mut self.state else { return };
         if !leadership.established {
             return;
         }
@@ -435,7 +435,7 @@ impl PaperZab {
 
     /// The leader counts an ACK. Histories have no gaps, so it also stands for all earlier proposals.
     fn on_ack(&mut self, from: ServerId, zxid: Zxid, out: &mut Output<'_>) {
-        let State::Leading(leadership) = &mut self.state else { return };
+        let PaperZabState::Leading(leadership) = &mut self.state else { return };
 
         // Suppose that this server has led an earlier epoch, and an ACK for that one arrives late. It must not count like an
         // ACK-LD: its sender doesn't have the new history.
@@ -450,7 +450,7 @@ impl PaperZab {
 
     /// Step l.3.2: the leader commits, in order, the proposals that a quorum has acknowledged.
     fn commit_acknowledged(&mut self, out: &mut Output<'_>) {
-        let State::Leading(leadership) = &self.state else { return };
+        let PaperZabState::Leading(leadership) = &self.state else { return };
         let acknowledged: Vec<Zxid> = self
             .undelivered_txns()
             .iter()
@@ -495,12 +495,12 @@ impl PaperZab {
 /// oracle names two leaders at once.
 impl PaperZab {
     fn look_for_leader(&mut self, out: &mut Output<'_>) {
-        self.state = State::Looking;
+        self.state = PaperZabState::Looking;
         out.timer(Timer::Phase, LISTEN_MS);
     }
 
     fn on_phase_timeout(&mut self, out: &mut Output<'_>) {
-        if matches!(self.state, State::Looking) {
+        if matches!(self.state, PaperZabState::Looking) {
             self.choose_leader(out);
         } else if self.established_leader().is_none() {
             // Discovery or synchronisation has taken too long.
@@ -545,13 +545,13 @@ impl PaperZab {
     /// Whether a follower has lost its leader, or a leader its quorum.
     fn has_lost_contact(&self, reachable: &[ServerId]) -> bool {
         match &self.state {
-            State::Looking => false,
-            State::Following { leader, .. } => !reachable.contains(leader),
-            State::Leading(leadership) if leadership.established => {
+            PaperZabState::Looking => false,
+            PaperZabState::Following { leader, .. } => !reachable.contains(leader),
+            PaperZabState::Leading(leadership) if leadership.established => {
                 let supporters = reachable.iter().filter(|id| **id == self.id || leadership.members.contains(id));
                 supporters.count() < self.quorum()
             }
-            State::Leading(_) => reachable.len() < self.quorum(),
+            PaperZabState::Leading(_) => reachable.len() < self.quorum(),
         }
     }
 
@@ -598,8 +598,8 @@ impl PaperZab {
         PaperZab {
             id,
             all: all.to_vec(),
-            disk: Disk::default(),
-            state: State::Looking,
+            disk: PaperZabDisk::default(),
+            state: PaperZabState::Looking,
             ticks_silent: BTreeMap::new(),
             reported_leaders: BTreeMap::new(),
             early_followers: BTreeMap::new(),
@@ -614,20 +614,20 @@ impl PaperZab {
     }
 
     fn follows(&self, server: ServerId) -> bool {
-        matches!(self.state, State::Following { leader, .. } if leader == server)
+        matches!(self.state, PaperZabState::Following { leader, .. } if leader == server)
     }
 
     /// Whether this server follows `server`, and has accepted its NEWLEADER for this epoch.
     fn has_history_of(&self, server: ServerId, epoch: Epoch) -> bool {
-        let State::Following { leader, phase } = self.state else { return false };
+        let PaperZabState::Following { leader, phase } = self.state else { return false };
         leader == server && phase != PhaseName::Discovery && epoch == self.disk.current
     }
 
     /// The leader, if this server is in the broadcast phase.
     fn established_leader(&self) -> Option<ServerId> {
         match &self.state {
-            State::Leading(leadership) if leadership.established => Some(self.id),
-            State::Following { leader, phase: PhaseName::Broadcast } => Some(*leader),
+            PaperZabState::Leading(leadership) if leadership.established => Some(self.id),
+            PaperZabState::Following { leader, phase: PhaseName::Broadcast } => Some(*leader),
             _ => None,
         }
     }
@@ -641,7 +641,7 @@ impl PaperZab {
     }
 }
 
-impl Leadership {
+impl PaperZabLeadership {
     /// The servers that have acknowledged this transaction.
     fn servers_with(&self, zxid: Zxid) -> impl Iterator<Item = ServerId> {
         self.acked.iter().filter(move |(_, upto)| **upto >= zxid).map(|(server, _)| *server)

@@ -30,7 +30,7 @@ const BACK_OFF: u64 = 60;
 
 /// What survives a crash.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Disk {
+struct PaxosDisk {
     /// The last number that a proposer has used.
     number: u64,
     /// The number of its next attempt, if that is given.
@@ -60,7 +60,7 @@ pub(super) struct Paxos {
     proposers: Vec<ServerId>,
     acceptors: Vec<ServerId>,
     retry: Retry,
-    disk: Disk,
+    disk: PaxosDisk,
     /// The value that its client has requested.
     own: Option<String>,
     request_ids: Vec<RequestId>,
@@ -81,7 +81,7 @@ impl Paxos {
             proposers: proposers.to_vec(),
             acceptors: acceptors.to_vec(),
             retry,
-            disk: Disk::default(),
+            disk: PaxosDisk::default(),
             own: None,
             request_ids: Vec::new(),
             attempt: None,
@@ -94,7 +94,7 @@ impl Paxos {
 
     pub fn begin_with(&mut self, promised: u32, own: &InitialServer) {
         let accepted = own.accepted.iter().map(|(number, value)| (u64::from(*number), value.clone())).collect();
-        self.disk = Disk { number: 0, given: own.number.map(u64::from), promised: promised.into(), accepted };
+        self.disk = PaxosDisk { number: 0, given: own.number.map(u64::from), promised: promised.into(), accepted };
     }
 
     fn proposes(&self) -> bool {

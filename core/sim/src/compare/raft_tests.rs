@@ -1,6 +1,6 @@
 //! Raft under random faults: its five properties hold, and each of its rules is needed for one of them.
 
-use crate::compare::World;
+use crate::compare::ComparedWorld;
 use crate::compare::messages::{RequestId, Write};
 use crate::compare::raft_invariants::{self, RaftHistory};
 use crate::compare::raft_messages::Entry;
@@ -16,14 +16,14 @@ use alloc::vec::Vec;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::rng::Rng;
 
-fn raft(timeout_ms: ElectionTimeout, broken: Option<RaftRule>, servers: u32, seed: u64) -> World {
+fn raft(timeout_ms: ElectionTimeout, broken: Option<RaftRule>, servers: u32, seed: u64) -> ComparedWorld {
     let protocol = Protocol::Raft { timeout_ms, broken };
-    World::new(WorldSpec { protocol, servers, seed, trace: false, ..WorldSpec::default() })
+    ComparedWorld::new(WorldSpec { protocol, servers, seed, trace: false, ..WorldSpec::default() })
         .expect("a compared protocol")
 }
 
 /// Some seconds of crashes, partitions, lost messages and writes. It ends at the first violation.
-fn run_with_faults(broken: Option<RaftRule>, seed: u64) -> World {
+fn run_with_faults(broken: Option<RaftRule>, seed: u64) -> ComparedWorld {
     let servers = if seed.is_multiple_of(2) { 3 } else { 5 };
     let mut w = raft(ElectionTimeout::default(), broken, servers, seed);
     let mut rng = Rng::new(seed).fork(78);

@@ -3,7 +3,7 @@
 use crate::compare::invariants::Invariants;
 use crate::compare::machine::CheckedState;
 use crate::compare::messages::Write;
-use crate::compare::{AnyWorld, World};
+use crate::compare::{AnyWorld, ComparedWorld};
 use crate::sim::WorldSpec;
 use crate::sim::command::{ClientId, Command};
 use crate::sim::spec::{Protocol, Retry, Span};
@@ -17,23 +17,23 @@ use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
 
-pub(super) fn world(protocol: Protocol, servers: u32, seed: u64) -> World {
-    World::new(WorldSpec { protocol, servers, seed, ..WorldSpec::default() }).expect("a compared protocol")
+pub(super) fn world(protocol: Protocol, servers: u32, seed: u64) -> ComparedWorld {
+    ComparedWorld::new(WorldSpec { protocol, servers, seed, ..WorldSpec::default() }).expect("a compared protocol")
 }
 
-pub(super) fn run(world: &mut World, millis: u64) {
+pub(super) fn run(world: &mut ComparedWorld, millis: u64) {
     world.run_until(world.now() + Duration::from_millis(millis));
 }
 
-pub(super) fn connect(world: &mut World, client: u32, server: i64) {
+pub(super) fn connect(world: &mut ComparedWorld, client: u32, server: i64) {
     world.command(&Command::Connect { client: ClientId(client), server: ServerId(server) }).unwrap();
 }
 
-pub(super) fn ask(world: &mut World, client: u32, line: &str) {
+pub(super) fn ask(world: &mut ComparedWorld, client: u32, line: &str) {
     world.command(&Command::Ask { client: ClientId(client), line: line.into(), via: None }).unwrap();
 }
 
-pub(super) fn answer(world: &World, client: u32) -> Option<String> {
+pub(super) fn answer(world: &ComparedWorld, client: u32) -> Option<String> {
     let view = world.view();
     let client = view.clients.into_iter().find(|c| c.id == ClientId(client)).unwrap();
     client.transcript.last().and_then(|t| t.response_text())
@@ -59,7 +59,7 @@ const CRASHES: Faults = Faults { kills: true, cuts: false, pauses: false };
 const EVERYTHING: Faults = Faults { kills: true, cuts: true, pauses: true };
 
 /// Random faults and writes for some seconds. Then everything is repaired and gets time to finish.
-fn run_with_faults(protocol: Protocol, seed: u64, faults: Faults) -> World {
+fn run_with_faults(protocol: Protocol, seed: u64, faults: Faults) -> ComparedWorld {
     let mut w = world(protocol, 5, seed);
     let mut rng = Rng::new(seed).fork(77);
     run(&mut w, 1200);
@@ -95,7 +95,7 @@ fn run_with_faults(protocol: Protocol, seed: u64, faults: Faults) -> World {
     w
 }
 
-fn undecided(w: &World) -> bool {
+fn undecided(w: &ComparedWorld) -> bool {
     stages(&w.view()).iter().any(|s| matches!(s, Stage::Prepared | Stage::Blocked | Stage::PreCommitted))
 }
 
@@ -201,7 +201,7 @@ fn two_competing_proposers_finish_only_with_random_waits_or_a_leader() {
         let protocol = Protocol::Paxos { proposers: 2, retry };
         let spec =
             WorldSpec { protocol, latency: ten, disk_sync: Span::millis(30, 30), seed: 4, ..WorldSpec::default() };
-        let mut w = World::new(spec).unwrap();
+        let mut w = ComparedWorld::new(spec).unwrap();
         run(&mut w, 1);
         connect(&mut w, 0, 1);
         connect(&mut w, 1, 2);
@@ -232,7 +232,7 @@ fn zab_of_the_paper_keeps_committed_transactions_and_all_servers_agree() {
     }
 }
 
-fn ask_through(w: &mut World, line: &str) {
+fn ask_through(w: &mut ComparedWorld, line: &str) {
     let leader = w.view().servers.iter().find(|s| s.state == DisplayState::Leading && s.serving).map(|s| s.id);
     w.command(&Command::Ask { client: ClientId(0), line: line.into(), via: leader }).unwrap();
 }
@@ -252,7 +252,7 @@ fn a_prospective_leader_gets_the_best_history() {
     w.command(&Command::Ask { client: ClientId(0), line: "set /x A".into(), via: Some(ServerId(2)) }).unwrap();
     run(&mut w, 300);
     assert!(answer(&w, 0).is_some_and(|a| a.starts_with("committed")));
-    let of = |w: &World, id: usize| w.view().servers[id - 1].logged;
+    let of = |w: &ComparedWorld, id: usize| w.view().servers[id - 1].logged;
     assert!(of(&w, 1) < of(&w, 3));
     w.command(&Command::Kill { server: ServerId(2) }).unwrap();
     run(&mut w, 4000);

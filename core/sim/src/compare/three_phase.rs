@@ -38,7 +38,7 @@ const STATES_TIMEOUT: u64 = 100;
 
 /// A transaction that this server coordinates.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Coordination {
+struct ThreePhaseCoordination {
     request_id: Option<RequestId>,
     yes: BTreeSet<ServerId>,
     pre_committing: bool,
@@ -60,7 +60,7 @@ pub(super) struct ThreePhase {
     participant: Participant,
     /// On disk: the transactions for which it knows that everybody has voted YES.
     pre_committed: BTreeSet<Zxid>,
-    coordinated: BTreeMap<Zxid, Coordination>,
+    coordinated: BTreeMap<Zxid, ThreePhaseCoordination>,
     taken_over: BTreeMap<Zxid, TakeOver>,
     /// Transactions that were undecided when it last started. It may only ask about them.
     recovered: BTreeSet<Zxid>,
@@ -341,7 +341,8 @@ impl Machine for ThreePhase {
 
     fn on_request(&mut self, request_id: RequestId, write: Write, out: &mut Output<'_>) {
         let id = self.participant.begin(&write, VOTES_TIMEOUT, out);
-        self.coordinated.insert(id, Coordination { request_id: Some(request_id), ..Coordination::default() });
+        self.coordinated
+            .insert(id, ThreePhaseCoordination { request_id: Some(request_id), ..ThreePhaseCoordination::default() });
         self.participant.to_all(&ModelMessage::ThreePhase(Msg::Prepare(id, write)), out);
     }
 

@@ -27,7 +27,7 @@ const QUESTIONS_UNTIL_BLOCKED: u32 = 3;
 
 /// A transaction that this server coordinates, until all participants have acknowledged the decision.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Coordination {
+struct TwoPhaseCoordination {
     request_id: Option<RequestId>,
     yes: BTreeSet<ServerId>,
     done: BTreeSet<ServerId>,
@@ -39,7 +39,7 @@ struct Coordination {
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct TwoPhase {
     participant: Participant,
-    coordinated: BTreeMap<Zxid, Coordination>,
+    coordinated: BTreeMap<Zxid, TwoPhaseCoordination>,
     /// The servers that have responded UNCERTAIN.
     uncertain: BTreeMap<Zxid, BTreeSet<ServerId>>,
     /// How often it has asked for the decision. Only the steps that it reports depend on that.
@@ -165,7 +165,7 @@ impl Machine for TwoPhase {
         }
         for id in self.participant.log.begun.keys().copied().collect::<Vec<_>>() {
             self.participant.last = Some(id);
-            self.coordinated.insert(id, Coordination::default());
+            self.coordinated.insert(id, TwoPhaseCoordination::default());
             match self.participant.decision(id) {
                 Some(commit) => {
                     out.step(StepKind::ResendsDecision, id, StepValue::Decision { commits: commit }, &[]);
@@ -247,7 +247,8 @@ impl Machine for TwoPhase {
 
     fn on_request(&mut self, request_id: RequestId, write: Write, out: &mut Output<'_>) {
         let id = self.participant.begin(&write, VOTES_TIMEOUT, out);
-        self.coordinated.insert(id, Coordination { request_id: Some(request_id), ..Coordination::default() });
+        self.coordinated
+            .insert(id, TwoPhaseCoordination { request_id: Some(request_id), ..TwoPhaseCoordination::default() });
         self.participant.to_all(&ModelMessage::TwoPhase(Msg::Prepare(id, write)), out);
     }
 

@@ -1,8 +1,8 @@
 //! Makes the view of a world of a compared protocol: the same as ZooKeeper's.
 
 use crate::compare::machine::MachineView;
-use crate::compare::world::{Next, Process};
-use crate::compare::{self, World, raft};
+use crate::compare::world::{ComparedEvent, ComparedProcess};
+use crate::compare::{self, ComparedWorld, raft};
 use crate::sim::spec::Protocol;
 use crate::sim::view::{ClientView, Flight, ProtocolFigures, ServerView, Upcoming, WorldView};
 use crate::sim::view::{DisplayState, LinkView, NextEvent, Place, ProtocolView, RaftOptions, ServerDetails, ZnodeView};
@@ -16,7 +16,7 @@ use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::status::{Timer, TimerKind};
 use zebu_protocol::time::Instant;
 
-impl World {
+impl ComparedWorld {
     /// The view at this moment.
     pub fn view(&self) -> WorldView {
         self.view_with(self.flights())
@@ -114,11 +114,13 @@ impl World {
         all.into_iter().take(most).filter_map(|(at, next)| self.event(at, next)).collect()
     }
 
-    fn event(&self, at: Instant, next: Next) -> Option<Upcoming> {
+    fn event(&self, at: Instant, next: ComparedEvent) -> Option<Upcoming> {
         let (place, what, quiet) = match next {
-            Next::Start(id) => (Place::Server(id), format!("server {id} starts"), false),
-            Next::Timer(id, timer) => (Place::Server(id), format!("server {id} {}", timer.text()), timer.is_quiet()),
-            Next::Arrive(number) => {
+            ComparedEvent::Start(id) => (Place::Server(id), format!("server {id} starts"), false),
+            ComparedEvent::Timer(id, timer) => {
+                (Place::Server(id), format!("server {id} {}", timer.text()), timer.is_quiet())
+            }
+            ComparedEvent::Arrive(number) => {
                 let packet = self.packets.get(&number)?;
                 let message = packet.body.describe();
                 let what = format!("{} {} reaches {}", message.kind, message.subject.label(), packet.to);
@@ -126,13 +128,17 @@ impl World {
             }
         };
         let event = NextEvent { at: at.max(self.now), place, what, quiet };
-        let message = if let Next::Arrive(number) = next { Some(number) } else { None };
+        let message = if let ComparedEvent::Arrive(number) = next { Some(number) } else { None };
         Some(Upcoming { event, message, timer: None, is_disk_sync: false })
     }
 }
 
 /// The timer that matters, once it has run long enough to be of interest.
-fn timers(process: &Process, clock: Option<(compare::machine::Timer, Duration, Duration)>, now: Instant) -> Vec<Timer> {
+fn timers(
+    process: &ComparedProcess,
+    clock: Option<(compare::machine::Timer, Duration, Duration)>,
+    now: Instant,
+) -> Vec<Timer> {
     let running = clock.and_then(|(timer, whole, quiet)| Some((*process.timers.get(&timer)?, whole, quiet)));
     let (at, whole, quiet) = match running {
         Some(running) if process.up => running,
@@ -142,7 +148,7 @@ fn timers(process: &Process, clock: Option<(compare::machine::Timer, Duration, D
     due.then_some(Timer { what: TimerKind::LeaderSilent, at, whole }).into_iter().collect()
 }
 
-fn server_view(process: &Process, now: Instant) -> ServerView {
+fn server_view(process: &ComparedProcess, now: Instant) -> ServerView {
     let p: MachineView = process.machine.view();
     let last = p.log.last().map_or(Zxid::ZERO, |c| c.zxid);
     let committed = p.log.iter().filter(|c| c.committed).map(|c| c.zxid).max().unwrap_or(Zxid::ZERO);

@@ -26,18 +26,18 @@ use zebu_stream::message::{ClientRequest, ClientResponse, Message, MessageKind, 
 
 /// The content of a message.
 #[derive(Clone, Debug, Serialize)]
-pub(super) enum Payload {
+pub(super) enum ComparedPayload {
     Protocol(ModelMessage),
     Request(RequestId, Write),
     Reply(RequestId, Answer),
 }
 
-impl Payload {
+impl ComparedPayload {
     pub fn describe(&self) -> Arc<Message> {
         Arc::new(match self {
-            Payload::Protocol(message) => message.describe(),
-            Payload::Request(_, write) => Message::new(MessageKind::Write, Subject::Write(write.transaction())),
-            Payload::Reply(_, Answer(response)) => {
+            ComparedPayload::Protocol(message) => message.describe(),
+            ComparedPayload::Request(_, write) => Message::new(MessageKind::Write, Subject::Write(write.transaction())),
+            ComparedPayload::Reply(_, Answer(response)) => {
                 Message::reply(MessageKind::Answer, Subject::Response(response.clone()))
             }
         })
@@ -46,17 +46,17 @@ impl Payload {
 
 /// A message in flight.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Packet {
+pub(super) struct ComparedPacket {
     pub from: Place,
     pub to: Place,
-    pub body: Payload,
+    pub body: ComparedPayload,
     pub sent: Instant,
     pub due: Instant,
 }
 
 /// One server's process.
 #[derive(Clone, Serialize)]
-pub(super) struct Process {
+pub(super) struct ComparedProcess {
     pub id: ServerId,
     pub up: bool,
     pub paused: bool,
@@ -74,7 +74,7 @@ pub(super) struct Path {
 
 /// A client.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Actor {
+pub(super) struct ComparedClient {
     pub home: ServerId,
     pub ended: bool,
     pub waiting: Option<(RequestId, ClientRequest)>,
@@ -86,19 +86,19 @@ const MAX_EXCHANGES: usize = 40;
 
 /// A simulated ensemble of one of the compared protocols. A clone is a checkpoint.
 #[derive(Clone)]
-pub struct World {
+pub struct ComparedWorld {
     pub(super) spec: WorldSpec,
     pub(super) now: Instant,
     pub(super) executed: u64,
-    pub(super) processes: Vec<Process>,
+    pub(super) processes: Vec<ComparedProcess>,
     pub(super) starts: BTreeSet<(Instant, ServerId)>,
-    pub(super) packets: BTreeMap<u64, Packet>,
+    pub(super) packets: BTreeMap<u64, ComparedPacket>,
     next_packet: u64,
     next_request: u64,
     /// When the last message on each link arrives, so that none overtakes another.
     last_arrivals: BTreeMap<(Place, Place), Instant>,
     pub(super) paths: BTreeMap<(ServerId, ServerId), Path>,
-    pub(super) clients: BTreeMap<ClientId, Actor>,
+    pub(super) clients: BTreeMap<ClientId, ComparedClient>,
     rng: Rng,
     pub(super) invariants: Invariants,
     records: Vec<TraceRecord>,
@@ -106,15 +106,15 @@ pub struct World {
 
 /// The next event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Next {
+pub(super) enum ComparedEvent {
     Start(ServerId),
     Arrive(u64),
     Timer(ServerId, Timer),
 }
 
-impl World {
+impl ComparedWorld {
     /// A world at time 0; `None` for ZooKeeper's own protocol, whose world is [`crate::sim::World`].
-    pub fn new(spec: WorldSpec) -> Option<World> {
+    pub fn new(spec: WorldSpec) -> Option<ComparedWorld> {
         let ids: Vec<ServerId> = (1..=i64::from(spec.servers)).map(ServerId).collect();
         let root = Rng::new(spec.seed);
         let mut processes = Vec::new();
@@ -122,7 +122,14 @@ impl World {
         for id in &ids {
             let machine = AnyMachine::new(spec.protocol, *id, &ids)?;
             let rng = root.fork(1000 + id.0.unsigned_abs());
-            processes.push(Process { id: *id, up: false, paused: false, machine, timers: BTreeMap::new(), rng });
+            processes.push(ComparedProcess {
+                id: *id,
+                up: false,
+                paused: false,
+                machine,
+                timers: BTreeMap::new(),
+                rng,
+            });
             let gap = match spec.start {
                 StartMode::All => Some(0),
                 StartMode::None => None,
@@ -135,7 +142,7 @@ impl World {
             Protocol::PaperZab | Protocol::Raft { .. } => ids.len(),
             _ => ids.len().saturating_sub(1),
         };
-        Some(World {
+        Some(ComparedWorld {
             now: Instant::ZERO,
             executed: 0,
             processes,
@@ -237,17 +244,17 @@ impl World {
     }
 
     /// The next event. Messages to paused servers and their timers wait.
-    pub(super) fn next(&self) -> Option<(Instant, Next)> {
+    pub(super) fn next(&self) -> Option<(Instant, ComparedEvent)> {
         self.coming().min()
     }
 
     /// All future events, in any order.
-    pub(super) fn coming(&self) -> impl Iterator<Item = (Instant, Next)> + '_ {
-        let starts = self.starts.iter().map(|(at, id)| (*at, Next::Start(*id)));
+    pub(super) fn coming(&self) -> impl Iterator<Item = (Instant, ComparedEvent)> + '_ {
+        let starts = self.starts.iter().map(|(at, id)| (*at, ComparedEvent::Start(*id)));
         let packets = self.packets.iter().filter(|(_, p)| !self.is_paused(p.to));
-        let packets = packets.map(|(id, p)| (p.due, Next::Arrive(*id)));
+        let packets = packets.map(|(id, p)| (p.due, ComparedEvent::Arrive(*id)));
         let timers = self.processes.iter().filter(|p| p.up && !p.paused);
-        let timers = timers.flat_map(|p| p.timers.iter().map(|(t, at)| (*at, Next::Timer(p.id, *t))));
+        let timers = timers.flat_map(|p| p.timers.iter().map(|(t, at)| (*at, ComparedEvent::Timer(p.id, *t))));
         starts.chain(packets).chain(timers)
     }
 
@@ -260,21 +267,21 @@ impl World {
         self.paths.get(&(a, b)).is_some_and(|p| p.cut)
     }
 
-    fn execute(&mut self, next: Next) -> Stepped {
+    fn execute(&mut self, next: ComparedEvent) -> Stepped {
         match next {
-            Next::Start(id) => {
+            ComparedEvent::Start(id) => {
                 self.starts.retain(|(_, s)| *s != id);
                 self.start(id);
                 self.stepped(Place::Server(id), false)
             }
-            Next::Timer(id, timer) => {
+            ComparedEvent::Timer(id, timer) => {
                 if let Some(p) = self.process(id) {
                     p.timers.remove(&timer);
                 }
                 self.drive(id, Input::Timer(timer));
                 self.stepped(Place::Server(id), timer.is_quiet())
             }
-            Next::Arrive(number) => match self.packets.remove(&number) {
+            ComparedEvent::Arrive(number) => match self.packets.remove(&number) {
                 Some(packet) => self.arrive(number, packet),
                 None => self.stepped(Place::Server(ServerId(0)), true),
             },
@@ -285,35 +292,35 @@ impl World {
         Stepped { at: self.now, place, quiet }
     }
 
-    fn arrive(&mut self, id: u64, packet: Packet) -> Stepped {
-        let Packet { from, to, body, .. } = packet;
+    fn arrive(&mut self, id: u64, packet: ComparedPacket) -> Stepped {
+        let ComparedPacket { from, to, body, .. } = packet;
         let message = body.describe();
         let heartbeat = message.is_heartbeat;
         let down = matches!(to, Place::Server(s) if !self.processes.iter().any(|p| p.id == s && p.up));
         if down || self.is_cut(from, to) {
             let why = if down { LossReason::ReceiverDown } else { LossReason::ConnectionClosed };
             self.record(|| TraceEvent::Lost { id, from, to, kind: message.kind, why });
-            if let Payload::Request(request_id, _) = body {
+            if let ComparedPayload::Request(request_id, _) = body {
                 self.on_answer(request_id, lost_answer());
             }
             return self.stepped(to, heartbeat);
         }
         self.record(|| TraceEvent::Delivered { id, from, to, message });
         match (from, to, body) {
-            (Place::Server(from), Place::Server(to), Payload::Protocol(msg)) => {
+            (Place::Server(from), Place::Server(to), ComparedPayload::Protocol(msg)) => {
                 self.drive(to, Input::Message(from, msg))
             }
-            (_, Place::Server(to), Payload::Request(request_id, write)) => {
+            (_, Place::Server(to), ComparedPayload::Request(request_id, write)) => {
                 self.drive(to, Input::Request(request_id, write))
             }
-            (_, _, Payload::Reply(request_id, answer)) => self.on_answer(request_id, answer),
+            (_, _, ComparedPayload::Reply(request_id, answer)) => self.on_answer(request_id, answer),
             // Servers don't send these to clients.
-            (_, _, Payload::Protocol(_) | Payload::Request(..)) => {}
+            (_, _, ComparedPayload::Protocol(_) | ComparedPayload::Request(..)) => {}
         }
         self.stepped(to, heartbeat)
     }
 
-    pub(super) fn process(&mut self, id: ServerId) -> Option<&mut Process> {
+    pub(super) fn process(&mut self, id: ServerId) -> Option<&mut ComparedProcess> {
         self.processes.iter_mut().find(|p| p.id == id)
     }
 
@@ -342,12 +349,12 @@ impl World {
             self.record(|| TraceEvent::ProtocolStep { server: id, what: step });
         }
         for (to, msg) in sent {
-            self.post(Place::Server(id), Place::Server(to), Payload::Protocol(msg), leave);
+            self.post(Place::Server(id), Place::Server(to), ComparedPayload::Protocol(msg), leave);
         }
         for (request_id, answer) in answers {
             let asker = self.clients.iter().find(|(_, a)| a.waiting.as_ref().is_some_and(|(t, _)| *t == request_id));
             if let Some(client) = asker.map(|(id, _)| *id) {
-                self.post(Place::Server(id), Place::Client(client), Payload::Reply(request_id, answer), leave);
+                self.post(Place::Server(id), Place::Client(client), ComparedPayload::Reply(request_id, answer), leave);
             }
         }
         self.invariants.check(id, &checked_state);
@@ -357,7 +364,7 @@ impl World {
     }
 
     /// Sends a message.
-    fn post(&mut self, from: Place, to: Place, body: Payload, sent: Instant) {
+    fn post(&mut self, from: Place, to: Place, body: ComparedPayload, sent: Instant) {
         let between_servers = matches!((from, to), (Place::Server(_), Place::Server(_)));
         let span = if between_servers { self.spec.latency } else { self.spec.client_latency };
         let extra = match (from, to) {
@@ -371,7 +378,7 @@ impl World {
         let id = self.next_packet;
         self.next_packet += 1;
         self.record(|| TraceEvent::Sent { id, from, to, message: body.describe() });
-        self.packets.insert(id, Packet { from, to, body, sent, due });
+        self.packets.insert(id, ComparedPacket { from, to, body, sent, due });
     }
 
     /// Sends a client's request.
@@ -386,7 +393,7 @@ impl World {
         let old = actor.transcript.len().saturating_sub(MAX_EXCHANGES);
         actor.transcript.drain(..old);
         self.record(|| TraceEvent::Asked { client, server: Some(server), request });
-        self.post(Place::Client(client), Place::Server(server), Payload::Request(request_id, write), self.now);
+        self.post(Place::Client(client), Place::Server(server), ComparedPayload::Request(request_id, write), self.now);
     }
 
     /// A client gets its response.
@@ -404,7 +411,7 @@ impl World {
     }
 
     /// Loses all messages for which `lost` is true.
-    pub(super) fn lose(&mut self, why: LossReason, lost: impl Fn(&Packet) -> bool) {
+    pub(super) fn lose(&mut self, why: LossReason, lost: impl Fn(&ComparedPacket) -> bool) {
         let gone: Vec<u64> = self.packets.iter().filter(|(_, p)| lost(p)).map(|(id, _)| *id).collect();
         for id in gone {
             self.lose_packet(id, why);
@@ -420,7 +427,7 @@ impl World {
         let Some(packet) = self.packets.remove(&id) else { return };
         let kind = packet.body.describe().kind;
         self.record(|| TraceEvent::Lost { id, from: packet.from, to: packet.to, kind, why });
-        if let Payload::Request(request_id, _) = packet.body {
+        if let ComparedPayload::Request(request_id, _) = packet.body {
             self.on_answer(request_id, lost_answer());
         }
     }
@@ -439,7 +446,7 @@ impl World {
 
     /// The clients of a killed server lose their connections.
     pub(super) fn disconnect_clients(&mut self, server: ServerId) {
-        let of = |a: &Actor| (a.home == server).then(|| a.waiting.as_ref().map(|(t, _)| *t)).flatten();
+        let of = |a: &ComparedClient| (a.home == server).then(|| a.waiting.as_ref().map(|(t, _)| *t)).flatten();
         let waiting: Vec<RequestId> = self.clients.values().filter_map(of).collect();
         for request_id in waiting {
             self.on_answer(request_id, lost_answer());

@@ -1,6 +1,6 @@
 //! The safety invariants that the search checks.
 
-use super::machine::Machine;
+use super::machine::ServerMachine;
 use crate::sim::PublishedBug;
 use crate::sim::rule::Rule;
 use alloc::format;
@@ -50,7 +50,7 @@ pub(super) struct MachineFacts {
 }
 
 impl MachineFacts {
-    pub fn of(machine: &Machine) -> MachineFacts {
+    pub fn of(machine: &ServerMachine) -> MachineFacts {
         let peer = machine.server.peer();
         let history = &peer.state().history;
         let transaction = |zxid: Zxid| if zxid.counter() == 0 { Zxid::ZERO } else { zxid };
@@ -147,7 +147,7 @@ impl Past {
 }
 
 /// Checks what a machine is about to do against its disk.
-pub(super) fn check_effect(machine: &Machine, effect: &Effect) -> Result<(), Violation> {
+pub(super) fn check_effect(machine: &ServerMachine, effect: &Effect) -> Result<(), Violation> {
     let (server, media) = (machine.id(), &machine.media);
     match effect {
         Effect::Send { msg: PeerMsg::Ack { zxid }, .. } => {
@@ -167,7 +167,7 @@ pub(super) fn check_effect(machine: &Machine, effect: &Effect) -> Result<(), Vio
     }
 }
 
-pub(super) fn check_epochs(before: &Machine, after: &Machine) -> Result<(), Violation> {
+pub(super) fn check_epochs(before: &ServerMachine, after: &ServerMachine) -> Result<(), Violation> {
     let (old, new) = (&before.media, &after.media);
     require(new.accepted >= old.accepted && new.current >= old.current, Rule::EpochsOnlyGrow, || {
         let server = after.id();

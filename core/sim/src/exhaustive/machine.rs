@@ -18,7 +18,7 @@ use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::notification::ServerState;
 
 #[derive(Clone)]
-pub(super) struct Machine {
+pub(super) struct ServerMachine {
     pub server: Server<Unshared>,
     pub media: Media,
     /// Its open quorum connections.
@@ -38,8 +38,8 @@ pub(super) fn hash(value: &impl Serialize) -> u64 {
     hash.finish()
 }
 
-impl Machine {
-    pub fn start(config: Config, seed: u64, media: Media, now: Instant, fx: &mut Effects) -> Machine {
+impl ServerMachine {
+    pub fn start(config: Config, seed: u64, media: Media, now: Instant, fx: &mut Effects) -> ServerMachine {
         let read =
             |(zxid, body): &(Zxid, Bytes)| Tree::read_body(body.clone(), *zxid).expect("a leader has written it");
         let recovered = Recovered {
@@ -54,7 +54,7 @@ impl Machine {
 
         let (lineage, time) = (Some(media.lineage.clone()), Now { mono: now, wall_ms: 0 });
         let server = Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), time, fx);
-        let mut machine = Machine {
+        let mut machine = ServerMachine {
             server,
             media,
             open: BTreeSet::new(),
@@ -131,7 +131,7 @@ impl Machine {
     }
 
     pub fn hash(&self) -> u64 {
-        let Machine { server, media, open, now, unsynced, syncing, dials, stored_lineage } = self;
+        let ServerMachine { server, media, open, now, unsynced, syncing, dials, stored_lineage } = self;
         hash(&(
             server.peer(),
             server.service(),

@@ -3,7 +3,7 @@
 //! Three servers have millions of states together, but each of them has few. So the search mostly looks steps up.
 
 use super::invariants::{self, MachineFacts, Violation};
-use super::machine::{Machine, hash};
+use super::machine::{ServerMachine, hash};
 use crate::sim::PublishedBug;
 use crate::sim::disk::Media;
 use crate::sim::spec::WorldSpec;
@@ -53,7 +53,7 @@ pub(super) enum Event {
 
 /// What a machine asks of the network.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Output {
+pub(super) enum NetworkOutput {
     Notify {
         to: ServerId,
         input: InputId,
@@ -72,7 +72,7 @@ pub(super) enum Output {
 /// The result of an event.
 pub(super) struct Transition {
     pub next: MachineId,
-    pub outputs: Vec<Output>,
+    pub outputs: Vec<NetworkOutput>,
     pub violation: Option<Violation>,
 }
 
@@ -87,7 +87,7 @@ pub(super) struct Machines {
 }
 
 struct Known {
-    machine: Machine,
+    machine: ServerMachine,
     facts: MachineFacts,
     transitions: BTreeMap<Event, Rc<Transition>>,
 }
@@ -109,7 +109,7 @@ impl Machines {
         Machines { spec, bug, states, numbers: BTreeMap::new(), inputs, input_numbers: BTreeMap::new() }
     }
 
-    pub fn machine(&self, id: MachineId) -> &Machine {
+    pub fn machine(&self, id: MachineId) -> &ServerMachine {
         &self.states[id.0 as usize].machine
     }
 
@@ -153,8 +153,13 @@ impl Machines {
     /// The first start of a server.
     pub fn start(&mut self, server: ServerId) -> Transition {
         let mut fx = Effects::quiet();
-        let machine =
-            Machine::start(self.config(server), server.0.unsigned_abs(), Media::default(), Instant::ZERO, &mut fx);
+        let machine = ServerMachine::start(
+            self.config(server),
+            server.0.unsigned_abs(),
+            Media::default(),
+            Instant::ZERO,
+            &mut fx,
+        );
         self.carry_out(machine, fx)
     }
 
@@ -173,7 +178,7 @@ impl Machines {
                 // The seed gives a new disk its id.
                 let (seed, media) =
                     if event == Event::Restart { (id.0.unsigned_abs(), machine.media) } else { (0, Media::default()) };
-                machine = Machine::start(self.config(id), seed, media, machine.now, &mut fx);
+                machine = ServerMachine::start(self.config(id), seed, media, machine.now, &mut fx);
                 machine.dials = dials;
             }
         }
@@ -193,7 +198,7 @@ impl Machines {
         Config { skip_finalize_wait: true, ..self.spec.config(server) }
     }
 
-    fn carry_out(&mut self, mut machine: Machine, mut fx: Effects) -> Transition {
+    fn carry_out(&mut self, mut machine: ServerMachine, mut fx: Effects) -> Transition {
         let (me, mut outputs, mut violation) = (machine.id(), Vec::new(), None);
         let mut effects: VecDeque<_> = fx.drain().collect();
         while let Some(effect) = effects.pop_front() {
@@ -201,20 +206,20 @@ impl Machines {
             match effect {
                 Effect::Notify { to, notification } => {
                     let input = self.number_input(Input::Notification { from: me, notification });
-                    outputs.push(Output::Notify { to, input });
+                    outputs.push(NetworkOutput::Notify { to, input });
                 }
                 Effect::Dial { to } => {
                     machine.dials += 1;
-                    outputs.push(Output::Dial { to, conn: connection(me, to, machine.dials) });
+                    outputs.push(NetworkOutput::Dial { to, conn: connection(me, to, machine.dials) });
                 }
                 Effect::Send { conn, msg } if machine.open.contains(&conn) => {
-                    outputs.push(Output::Send {
+                    outputs.push(NetworkOutput::Send {
                         to: other_end(conn, me),
                         input: self.number_input(Input::Packet { conn, msg }),
                     });
                 }
                 Effect::Drop { conn, .. } if machine.open.remove(&conn) => {
-                    outputs.push(Output::Send {
+                    outputs.push(NetworkOutput::Send {
                         to: other_end(conn, me),
                         input: self.number_input(Input::Closed { conn }),
                     });
@@ -237,7 +242,7 @@ impl Machines {
         Transition { next: self.number(machine), outputs, violation }
     }
 
-    fn number(&mut self, machine: Machine) -> MachineId {
+    fn number(&mut self, machine: ServerMachine) -> MachineId {
         let next = MachineId(self.states.len() as u32);
         let id = *self.numbers.entry(machine.hash()).or_insert(next);
         if id == next {

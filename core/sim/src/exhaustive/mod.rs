@@ -37,13 +37,13 @@ use invariants::Violation;
 use machines::Machines;
 use recovery::{MAX_TURNS, SearchStep};
 pub use state::Move;
-use state::State;
+use state::SearchState;
 use zebu_protocol::config::BrokenRule;
 
 /// The state in which a search begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Start {
+pub enum SearchStart {
     /// Server 3 leads, and both followers are in sync.
     Running,
     /// Server 2 leads the next epoch with server 1. Server 3 has not heard of that yet, and still leads.
@@ -60,7 +60,7 @@ pub enum Start {
 #[non_exhaustive]
 pub struct Bounds {
     /// Where it begins.
-    pub start: Start,
+    pub start: SearchStart,
     /// The most timers that expire before their time, in one run.
     pub timeouts: u8,
     /// The last election round. A run ends when a server begins a later one. A running ensemble is in round 1.
@@ -71,34 +71,34 @@ pub struct Bounds {
 
 impl Bounds {
     /// The search of recoveries among the small ones.
-    pub const RECOVERY: Bounds = Bounds { start: Start::Recovery, timeouts: 0, round: 4, events: None };
+    pub const RECOVERY: Bounds = Bounds { start: SearchStart::Recovery, timeouts: 0, round: 4, events: None };
 
     /// Searches that take less than a minute together.
     pub const SMALL: &[Bounds] = &[
-        Bounds { start: Start::Running, timeouts: 0, round: 1, events: None },
-        Bounds { start: Start::Running, timeouts: 1, round: 2, events: Some(11) },
-        Bounds { start: Start::Deposed, timeouts: 1, round: 3, events: Some(11) },
-        Bounds { start: Start::Deposed, timeouts: 0, round: 3, events: None },
-        Bounds { start: Start::New, timeouts: 1, round: 2, events: Some(8) },
+        Bounds { start: SearchStart::Running, timeouts: 0, round: 1, events: None },
+        Bounds { start: SearchStart::Running, timeouts: 1, round: 2, events: Some(11) },
+        Bounds { start: SearchStart::Deposed, timeouts: 1, round: 3, events: Some(11) },
+        Bounds { start: SearchStart::Deposed, timeouts: 0, round: 3, events: None },
+        Bounds { start: SearchStart::New, timeouts: 1, round: 2, events: Some(8) },
         Bounds::RECOVERY,
     ];
 
     /// Searches that take some minutes together, and several gigabytes.
     pub const LARGE: &[Bounds] = &[
-        Bounds { start: Start::Running, timeouts: 0, round: 2, events: None },
-        Bounds { start: Start::Running, timeouts: 1, round: 2, events: Some(15) },
-        Bounds { start: Start::Deposed, timeouts: 1, round: 3, events: Some(19) },
-        Bounds { start: Start::New, timeouts: 1, round: 2, events: Some(11) },
+        Bounds { start: SearchStart::Running, timeouts: 0, round: 2, events: None },
+        Bounds { start: SearchStart::Running, timeouts: 1, round: 2, events: Some(15) },
+        Bounds { start: SearchStart::Deposed, timeouts: 1, round: 3, events: Some(19) },
+        Bounds { start: SearchStart::New, timeouts: 1, round: 2, events: Some(11) },
     ];
 }
 
 impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let start = match self.start {
-            Start::Running => "running",
-            Start::Deposed => "deposed leader",
-            Start::New => "first start",
-            Start::Recovery => return write!(f, "recovery, {MAX_TURNS} turns, up to round {}", self.round),
+            SearchStart::Running => "running",
+            SearchStart::Deposed => "deposed leader",
+            SearchStart::New => "first start",
+            SearchStart::Recovery => return write!(f, "recovery, {MAX_TURNS} turns, up to round {}", self.round),
         };
         write!(f, "{start}, timeouts {}, up to round {}", self.timeouts, self.round)?;
         self.events.map_or(Ok(()), |events| write!(f, ", {events} events"))
@@ -108,7 +108,7 @@ impl fmt::Display for Bounds {
 /// The result of a search.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Report {
+pub struct SearchReport {
     /// The number of different states.
     pub states: u64,
     /// The number of events in the longest run that was needed to reach one of them.
@@ -147,19 +147,19 @@ fn spec(broken: Option<BrokenRule>) -> WorldSpec {
 }
 
 /// Searches breadth first. `progress` gets the number of states now and then.
-pub fn search(bounds: Bounds, broken: Option<BrokenRule>, progress: &mut dyn FnMut(u64)) -> Report {
+pub fn search(bounds: Bounds, broken: Option<BrokenRule>, progress: &mut dyn FnMut(u64)) -> SearchReport {
     search_with(bounds, broken, None, progress)
 }
 
 /// Searches the recoveries for a write that a published bug loses. The counterexample has no run for the lab.
-pub fn search_for_loss(bug: PublishedBug, progress: &mut dyn FnMut(u64)) -> Report {
+pub fn search_for_loss(bug: PublishedBug, progress: &mut dyn FnMut(u64)) -> SearchReport {
     search_with(Bounds::RECOVERY, None, Some(bug), progress)
 }
 
-fn steps(state: &State, bounds: Bounds, machines: &Machines) -> Vec<SearchStep> {
+fn steps(state: &SearchState, bounds: Bounds, machines: &Machines) -> Vec<SearchStep> {
     match bounds.start {
-        Start::Recovery => state.recovery_steps(machines),
-        Start::Running | Start::Deposed | Start::New => {
+        SearchStart::Recovery => state.recovery_steps(machines),
+        SearchStart::Running | SearchStart::Deposed | SearchStart::New => {
             state.moves(bounds, machines).into_iter().map(SearchStep::Single).collect()
         }
     }
@@ -170,14 +170,14 @@ fn search_with(
     broken: Option<BrokenRule>,
     bug: Option<PublishedBug>,
     progress: &mut dyn FnMut(u64),
-) -> Report {
+) -> SearchReport {
     let mut machines = Machines::new(spec(broken), bug);
     let mut last_moves = Vec::new();
-    let (first, opening) = State::first(bounds.start, &mut machines);
+    let (first, opening) = SearchState::first(bounds.start, &mut machines);
     let mut seen = ReachedStates::default();
     seen.insert(&first, 0, 0);
 
-    let mut report = Report { states: 1, depth: 0, last_epoch: first.last_epoch(), counterexample: None };
+    let mut report = SearchReport { states: 1, depth: 0, last_epoch: first.last_epoch(), counterexample: None };
     let (mut level, mut numbers) = (Vec::from([first.clone()]), 0..);
     while !level.is_empty() {
         let is_last = bounds.events.is_some_and(|events| report.depth + 1 == events.into());
@@ -189,7 +189,7 @@ fn search_with(
                     let mut moves = seen.path(number, first, bounds, &mut machines);
                     moves.extend(last_moves);
                     let run = if bug.is_none() { replay::confirmed_run(spec(broken), &opening, &moves) } else { None };
-                    return Report { counterexample: Some(Counterexample::new(violation, moves, run)), ..report };
+                    return SearchReport { counterexample: Some(Counterexample::new(violation, moves, run)), ..report };
                 }
 
                 if next.is_within(bounds, &machines) && seen.insert(&next, number, choice) {
@@ -221,7 +221,7 @@ struct ReachedStates {
 
 impl ReachedStates {
     /// Returns whether the state is new.
-    fn insert(&mut self, state: &State, parent: u32, choice: u8) -> bool {
+    fn insert(&mut self, state: &SearchState, parent: u32, choice: u8) -> bool {
         let fingerprint = state.fingerprint();
         if self.fingerprints.find(fingerprint, |other| *other == fingerprint).is_some() {
             return false;
@@ -234,7 +234,7 @@ impl ReachedStates {
     }
 
     /// The moves from the first state to the one with this number.
-    fn path(&self, mut number: u32, mut state: State, bounds: Bounds, machines: &mut Machines) -> Vec<Move> {
+    fn path(&self, mut number: u32, mut state: SearchState, bounds: Bounds, machines: &mut Machines) -> Vec<Move> {
         let mut choices = Vec::new();
         while number != 0 {
             choices.push(self.choices[number as usize]);

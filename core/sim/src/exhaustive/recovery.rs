@@ -6,7 +6,7 @@
 
 use super::invariants::Violation;
 use super::machines::Machines;
-use super::state::{Move, SERVERS, State, others};
+use super::state::{Move, SERVERS, SearchState, others};
 use alloc::vec::Vec;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::status::Deadline;
@@ -31,7 +31,7 @@ pub(super) enum SearchStep {
     },
 }
 
-impl State {
+impl SearchState {
     /// Everything that can happen next in this search.
     pub(super) fn recovery_steps(&self, machines: &Machines) -> Vec<SearchStep> {
         if self.waiting.is_none() && self.turns == MAX_TURNS {
@@ -82,7 +82,7 @@ impl State {
         machines: &mut Machines,
         moves: &mut Vec<Move>,
     ) -> Result<(), Violation> {
-        let mut apply = |state: &mut State, machines: &mut Machines, event| {
+        let mut apply = |state: &mut SearchState, machines: &mut Machines, event| {
             moves.push(event);
             state.apply(event, machines)
         };

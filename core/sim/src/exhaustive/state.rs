@@ -4,8 +4,8 @@
 //! never gets an event is as good as down. So a crash is followed by a start at once, and a cut by new connections.
 
 use super::invariants::{Past, Violation};
-use super::machines::{Event, InputId, MachineId, Machines, Output, Transition, other_end};
-use super::{Bounds, Port, Start};
+use super::machines::{Event, InputId, MachineId, Machines, NetworkOutput, Transition, other_end};
+use super::{Bounds, Port, SearchStart};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::fmt;
@@ -53,15 +53,15 @@ impl fmt::Display for Move {
 
 /// One direction of a port. It is small, because millions of states are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-struct Channel {
+struct PortChannel {
     from: u8,
     to: u8,
     port: Port,
 }
 
-impl Channel {
-    fn new(from: ServerId, to: ServerId, port: Port) -> Channel {
-        Channel { from: from.0 as u8, to: to.0 as u8, port }
+impl PortChannel {
+    fn new(from: ServerId, to: ServerId, port: Port) -> PortChannel {
+        PortChannel { from: from.0 as u8, to: to.0 as u8, port }
     }
 
     fn ends(self) -> (ServerId, ServerId) {
@@ -74,10 +74,10 @@ impl Channel {
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(super) struct State {
+pub(super) struct SearchState {
     machines: [MachineId; 3],
     /// By channel, and oldest first.
-    messages: Vec<(Channel, InputId)>,
+    messages: Vec<(PortChannel, InputId)>,
     /// For each server: whether the other two have an election connection.
     are_connected: [bool; 3],
     past: Past,
@@ -106,25 +106,26 @@ pub(super) fn others(server: ServerId) -> impl Iterator<Item = ServerId> {
     SERVERS.into_iter().filter(move |other| *other != server)
 }
 
-impl State {
+impl SearchState {
     /// The state in which a search begins, and the moves that lead to it from the first start.
-    pub fn first(start: Start, machines: &mut Machines) -> (State, Vec<Move>) {
-        let (mut state, mut opening) = (State::new(machines), Vec::new());
-        let mut play =
-            |state: &mut State, machines: &mut Machines, choose: &dyn Fn(&State, &Machines) -> Option<Move>| {
-                while let Some(step) = choose(state, machines) {
-                    state.apply(step, machines).expect("these elections break no rule");
-                    opening.push(step);
-                }
-            };
+    pub fn first(start: SearchStart, machines: &mut Machines) -> (SearchState, Vec<Move>) {
+        let (mut state, mut opening) = (SearchState::new(machines), Vec::new());
+        let mut play = |state: &mut SearchState,
+                        machines: &mut Machines,
+                        choose: &dyn Fn(&SearchState, &Machines) -> Option<Move>| {
+            while let Some(step) = choose(state, machines) {
+                state.apply(step, machines).expect("these elections break no rule");
+                opening.push(step);
+            }
+        };
 
-        if start != Start::New {
+        if start != SearchStart::New {
             play(&mut state, machines, &|state, machines| state.syncs(machines).chain(state.deliveries()).next());
         }
-        if start == Start::Deposed {
-            play(&mut state, machines, &State::next_without_leader);
+        if start == SearchStart::Deposed {
+            play(&mut state, machines, &SearchState::next_without_leader);
         }
-        (State { timeouts: 0, ..state }, opening)
+        (SearchState { timeouts: 0, ..state }, opening)
     }
 
     /// The next move towards a new epoch of servers 1 and 2, in which server 3 takes no part.
@@ -141,9 +142,9 @@ impl State {
         self.syncs(machines).chain(self.deliveries()).find(is_apart).or(late.map(Move::Timeout))
     }
 
-    fn new(machines: &mut Machines) -> State {
+    fn new(machines: &mut Machines) -> SearchState {
         let started = SERVERS.map(|server| machines.start(server));
-        let mut state = State {
+        let mut state = SearchState {
             machines: started.each_ref().map(|transition| transition.next),
             messages: Vec::new(),
             are_connected: [false; 3],
@@ -224,7 +225,7 @@ impl State {
         let mut next = Consequences::new();
         match step {
             Move::Deliver(from, to, port) => {
-                let oldest = self.messages.partition_point(|(channel, _)| *channel < Channel::new(from, to, port));
+                let oldest = self.messages.partition_point(|(channel, _)| *channel < PortChannel::new(from, to, port));
                 next.push_back((to, Event::Input(self.messages.remove(oldest).1)));
             }
             Move::Sync(server) => next.push_back((server, Event::Sync)),
@@ -260,7 +261,7 @@ impl State {
 
         for conn in machines.machine(self.machine(server)).open.clone() {
             let closed = machines.number_input(Input::Closed { conn });
-            self.push(Channel::new(server, other_end(conn, server), Port::Quorum), closed);
+            self.push(PortChannel::new(server, other_end(conn, server), Port::Quorum), closed);
         }
     }
 
@@ -309,21 +310,21 @@ impl State {
 
         for output in &transition.outputs {
             match *output {
-                Output::Notify { to, input } if was_connected[third(from, to)] => {
-                    let channel = Channel::new(from, to, Port::Election);
+                NetworkOutput::Notify { to, input } if was_connected[third(from, to)] => {
+                    let channel = PortChannel::new(from, to, Port::Election);
                     self.messages
                         .retain(|(other, older)| *other != channel || older.is_inquiry() != input.is_inquiry());
                     self.push(channel, input);
                 }
                 // On a new connection, both servers send their present vote instead.
-                Output::Notify { to, .. } => {
+                NetworkOutput::Notify { to, .. } => {
                     if !core::mem::replace(&mut self.are_connected[third(from, to)], true) {
                         tell(from, Input::ElectionConnected { with: to });
                         tell(to, Input::ElectionConnected { with: from });
                     }
                 }
-                Output::Send { to, input } => self.push(Channel::new(from, to, Port::Quorum), input),
-                Output::Dial { to, conn } => {
+                NetworkOutput::Send { to, input } => self.push(PortChannel::new(from, to, Port::Quorum), input),
+                NetworkOutput::Dial { to, conn } => {
                     tell(from, Input::Connected { to, conn });
                     tell(to, Input::Accepted { conn });
                 }
@@ -331,7 +332,7 @@ impl State {
         }
     }
 
-    fn push(&mut self, channel: Channel, input: InputId) {
+    fn push(&mut self, channel: PortChannel, input: InputId) {
         let end = self.messages.partition_point(|(other, _)| *other <= channel);
         self.messages.insert(end, (channel, input));
     }

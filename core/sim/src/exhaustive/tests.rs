@@ -16,9 +16,9 @@ fn the_real_rules_have_no_counterexample_within_the_small_bounds() {
 #[test]
 fn each_broken_rule_without_a_reconfiguration_has_a_counterexample_that_the_simulator_confirms() {
     for (broken, start, rule) in [
-        (BrokenRule::CommitWithoutQuorum, Start::Running, Rule::QuorumBeforeCommit),
-        (BrokenRule::AckBeforeSync, Start::Running, Rule::DurableBeforeAck),
-        (BrokenRule::IgnoreEpoch, Start::Deposed, Rule::EpochsOnlyGrow),
+        (BrokenRule::CommitWithoutQuorum, SearchStart::Running, Rule::QuorumBeforeCommit),
+        (BrokenRule::AckBeforeSync, SearchStart::Running, Rule::DurableBeforeAck),
+        (BrokenRule::IgnoreEpoch, SearchStart::Deposed, Rule::EpochsOnlyGrow),
     ] {
         let bounds = Bounds::SMALL.iter().find(|bounds| bounds.start == start).unwrap();
         let found = search(*bounds, Some(broken), &mut |_| {}).counterexample.unwrap();
@@ -61,10 +61,12 @@ fn the_simulator_reaches_the_same_states_by_the_same_moves() {
     };
 
     let mut machines = Machines::new(spec(None), None);
-    for (seed, start) in (0..600).zip([Start::Running, Start::Deposed, Start::New].into_iter().cycle()) {
+    for (seed, start) in
+        (0..600).zip([SearchStart::Running, SearchStart::Deposed, SearchStart::New].into_iter().cycle())
+    {
         let bounds = Bounds { start, timeouts: 3, round: 5, events: None };
         let ((mut state, opening), mut rng, mut moves) =
-            (State::first(start, &mut machines), Rng::new(seed), Vec::new());
+            (SearchState::first(start, &mut machines), Rng::new(seed), Vec::new());
         while let Some(step) = rng.pick(&state.moves(bounds, &machines)).copied()
             && moves.len() < 80
         {

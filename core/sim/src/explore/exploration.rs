@@ -2,9 +2,9 @@
 
 use super::experiment::{ExperimentError, ExperimentSpec};
 use super::line::Line;
-use super::options::Options;
+use super::options::ReportOptions;
 use super::outcomes::Outcomes;
-use super::plan::{self, PlannedRun, Start};
+use super::plan::{self, FirstLeader, PlannedRun};
 use super::report::Report;
 use super::situation::Situation;
 use super::timing::Timing;
@@ -26,8 +26,8 @@ const MAX_WRITES: u64 = 200_000;
 /// A report in progress.
 pub struct Exploration {
     deployment: Deployment,
-    options: Options,
-    leaders: Vec<Start>,
+    options: ReportOptions,
+    leaders: Vec<FirstLeader>,
     runs: Vec<PlannedRun>,
     /// Those of the first runs.
     outcomes: Vec<TrialOutcome>,
@@ -55,7 +55,7 @@ impl Task {
 
 /// How far a report is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
+pub struct ReportProgress {
     /// The finished runs.
     pub done: usize,
     /// All runs.
@@ -67,7 +67,7 @@ pub struct Progress {
 pub enum ExploreError {
     /// The deployment or a given fault is invalid.
     Experiment(ExperimentError),
-    /// A field of [`Options`] is outside of its range.
+    /// A field of [`ReportOptions`] is outside of its range.
     OutOfRange { option: &'static str, allowed: RangeInclusive<u32> },
     /// The timeouts demand longer runs than the limit for this load.
     TooLong { seconds: u64, limit: u64 },
@@ -78,7 +78,7 @@ impl Exploration {
     ///
     /// # Errors
     /// The deployment or an option is invalid, or the runs would be too long.
-    pub fn new(deployment: &Deployment, options: Options) -> Result<Exploration, ExploreError> {
+    pub fn new(deployment: &Deployment, options: ReportOptions) -> Result<Exploration, ExploreError> {
         let ensemble = deployment.validate().map_err(ExperimentError::Deployment)?;
         check_options(options)?;
         check_length(deployment, Timing::new(deployment, &[]).end() + deployment.transfer_time().as_millis() as u64)?;
@@ -98,10 +98,11 @@ impl Exploration {
     /// Like [`Exploration::new`], or a fault is invalid.
     pub fn of_given(
         deployment: &Deployment,
-        options: Options,
+        options: ReportOptions,
         lines: Vec<Vec<FaultSpec>>,
     ) -> Result<Exploration, ExploreError> {
-        let mut exploration = Exploration::new(deployment, Options { pairs: false, maintenance: false, ..options })?;
+        let mut exploration =
+            Exploration::new(deployment, ReportOptions { pairs: false, maintenance: false, ..options })?;
         exploration.runs.truncate(exploration.healthy_runs());
         for situation in lines.into_iter().map(Situation::Given) {
             let experiment = situation.experiment(deployment, exploration.leaders[0].0, 1);
@@ -128,14 +129,14 @@ impl Exploration {
         Ok(())
     }
 
-    /// The run with this number, from 0 to [`Progress::total`].
+    /// The run with this number, from 0 to [`ReportProgress::total`].
     pub fn task(&self, number: usize) -> Option<Task> {
         let PlannedRun { situation, leader, seed } = self.runs.get(number)?;
         let experiment = situation.experiment(&self.deployment, *leader, *seed);
         Some(Task { experiment, may_end_early: situation.may_end_early() })
     }
 
-    /// Takes the outcome of the task with the number [`Progress::done`].
+    /// Takes the outcome of the task with the number [`ReportProgress::done`].
     pub fn record(&mut self, outcome: TrialOutcome) {
         if self.report.is_some() {
             return;
@@ -168,8 +169,8 @@ impl Exploration {
     }
 
     /// How far it is.
-    pub fn progress(&self) -> Progress {
-        Progress { done: self.outcomes.len(), total: self.runs.len() }
+    pub fn progress(&self) -> ReportProgress {
+        ReportProgress { done: self.outcomes.len(), total: self.runs.len() }
     }
 
     /// The report, once it is complete.
@@ -187,15 +188,15 @@ impl Exploration {
     }
 }
 
-fn check_options(options: Options) -> Result<(), ExploreError> {
+fn check_options(options: ReportOptions) -> Result<(), ExploreError> {
     let check = |option, value, allowed: RangeInclusive<u32>| {
         if allowed.contains(&value) { Ok(()) } else { Err(ExploreError::OutOfRange { option, allowed }) }
     };
-    check("seeds", options.seeds, Options::SEEDS)?;
-    check("slow_disk_ms", options.slow_disk_ms, Options::DELAYS_MS)?;
-    check("pause_ms", options.pause_ms, Options::DELAYS_MS)?;
+    check("seeds", options.seeds, ReportOptions::SEEDS)?;
+    check("slow_disk_ms", options.slow_disk_ms, ReportOptions::DELAYS_MS)?;
+    check("pause_ms", options.pause_ms, ReportOptions::DELAYS_MS)?;
     check("loss_percent", options.loss_percent, 1..=MAX_LOSS_PERCENT)?;
-    check("slow_network_ms", options.slow_network_ms, Options::DELAYS_MS)
+    check("slow_network_ms", options.slow_network_ms, ReportOptions::DELAYS_MS)
 }
 
 fn check_length(deployment: &Deployment, ms: u64) -> Result<(), ExploreError> {

@@ -5,7 +5,7 @@ use core::ops::RangeInclusive;
 /// What a report tries. The lab and the command line have the same defaults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Options {
+pub struct ReportOptions {
     /// The least number of runs of each failure. It is rounded up, so that each possible leader has as many.
     pub seeds: u32,
     /// Whether each pair of failures is tried too.
@@ -22,7 +22,7 @@ pub struct Options {
     pub slow_network_ms: u32,
 }
 
-impl Options {
+impl ReportOptions {
     /// The allowed numbers of seeds.
     pub const SEEDS: RangeInclusive<u32> = 1..=100;
 
@@ -30,9 +30,9 @@ impl Options {
     pub const DELAYS_MS: RangeInclusive<u32> = 1..=60_000;
 }
 
-impl Default for Options {
-    fn default() -> Options {
-        Options {
+impl Default for ReportOptions {
+    fn default() -> ReportOptions {
+        ReportOptions {
             seeds: 3,
             pairs: false,
             maintenance: false,

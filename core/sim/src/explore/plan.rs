@@ -1,6 +1,6 @@
 //! The list of runs that a report needs.
 
-use super::options::Options;
+use super::options::ReportOptions;
 use super::role::{self, Mention};
 use super::situation::{RESTART_MS, RestartOrder, Situation};
 use crate::sim::deployment::{Deployment, Location};
@@ -24,11 +24,11 @@ pub(super) struct PlannedRun {
 }
 
 /// A server that leads at the beginning of a run, and the seed of its first run.
-pub(super) type Start = (ServerId, u64);
+pub(super) type FirstLeader = (ServerId, u64);
 
 /// Gives the first run of each leader the worst order of servers that it finds: the clients try that leader next.
 /// If it is silent, each of them waits there for a part of its session timeout.
-pub(super) fn starts(deployment: &Deployment, leaders: &[ServerId]) -> Vec<Start> {
+pub(super) fn starts(deployment: &Deployment, leaders: &[ServerId]) -> Vec<FirstLeader> {
     let start = |(number, leader): (u64, &ServerId)| {
         // The last three digits decide when the faults begin.
         let seeds = (0..SEARCHED_SEEDS).map(|thousands| thousands * 1000 + number);
@@ -38,12 +38,12 @@ pub(super) fn starts(deployment: &Deployment, leaders: &[ServerId]) -> Vec<Start
 }
 
 /// The leader and the seed of a situation's run with this index.
-pub(super) fn start_of(starts: &[Start], run: usize) -> Start {
+pub(super) fn start_of(starts: &[FirstLeader], run: usize) -> FirstLeader {
     starts.get(run).copied().unwrap_or((starts[run % starts.len()].0, run as u64 + 1))
 }
 
 /// The runs of one situation, with each leader equally often.
-pub(super) fn runs(situation: Situation, leaders: &[Start], options: Options) -> Vec<PlannedRun> {
+pub(super) fn runs(situation: Situation, leaders: &[FirstLeader], options: ReportOptions) -> Vec<PlannedRun> {
     let (situation, count) = (Arc::new(situation), (options.seeds as usize).next_multiple_of(leaders.len()));
     let run = |(leader, seed)| PlannedRun { situation: situation.clone(), leader, seed };
     (0..count).map(|index| start_of(leaders, index)).map(run).collect()
@@ -53,8 +53,8 @@ pub(super) fn runs(situation: Situation, leaders: &[Start], options: Options) ->
 pub(super) fn all(
     deployment: &Deployment,
     ensemble: &Ensemble,
-    leaders: &[Start],
-    options: Options,
+    leaders: &[FirstLeader],
+    options: ReportOptions,
 ) -> Vec<PlannedRun> {
     let lasting = [of_servers, of_sites, of_links].map(|list| list(deployment, options)).concat();
     let lasting = Vec::from_iter(lasting.into_iter().map(FaultSpec::from));
@@ -78,9 +78,9 @@ pub(super) fn all(
 /// Of the pairs that differ only in equal servers, the first one stands for all.
 fn in_maintenance(
     deployment: &Deployment,
-    leaders: &[Start],
+    leaders: &[FirstLeader],
     singles: &[FaultSpec],
-    options: Options,
+    options: ReportOptions,
 ) -> Vec<PlannedRun> {
     let mut seen: BTreeSet<(&str, Vec<Mention>)> = BTreeSet::new();
     let mut all = Vec::new();
@@ -104,7 +104,7 @@ fn in_maintenance(
 }
 
 /// They are left out of the list of all pairs, which is long enough.
-fn other_faults_of_servers(ensemble: &Ensemble, options: Options) -> Vec<FaultSpec> {
+fn other_faults_of_servers(ensemble: &Ensemble, options: ReportOptions) -> Vec<FaultSpec> {
     let mut faults = Vec::new();
     for (id, _) in ensemble.members() {
         let of = Location::Server(id);
@@ -121,7 +121,7 @@ fn other_faults_of_servers(ensemble: &Ensemble, options: Options) -> Vec<FaultSp
     faults
 }
 
-fn of_servers(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
+fn of_servers(deployment: &Deployment, options: ReportOptions) -> Vec<FailureSpec> {
     let mut failures = Vec::new();
     for of in deployment.servers.iter().map(|server| Location::Server(server.id)) {
         failures.push(FailureSpec::Crash(of.clone()));
@@ -132,7 +132,7 @@ fn of_servers(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
     failures
 }
 
-fn of_sites(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
+fn of_sites(deployment: &Deployment, options: ReportOptions) -> Vec<FailureSpec> {
     let mut failures = Vec::new();
     for (of, has_servers) in separate_sites(deployment) {
         if has_servers {
@@ -145,7 +145,7 @@ fn of_sites(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
 }
 
 /// Two observers don't talk to each other, nor do two sites that only have clients.
-fn of_links(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
+fn of_links(deployment: &Deployment, options: ReportOptions) -> Vec<FailureSpec> {
     let sites = separate_sites(deployment);
     let servers: Vec<_> = deployment.servers.iter().map(|one| (Location::Server(one.id), !one.observer)).collect();
 

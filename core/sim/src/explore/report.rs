@@ -1,8 +1,8 @@
 //! The table of failures and their effects.
 
 use super::line::{self, Line};
-use super::options::Options;
-use super::plan::Start;
+use super::options::ReportOptions;
+use super::plan::FirstLeader;
 use crate::sim::deployment::Deployment;
 use alloc::vec::Vec;
 
@@ -12,15 +12,20 @@ pub struct Report {
     /// What was tried.
     pub deployment: Deployment,
     /// How it was tried.
-    pub options: Options,
+    pub options: ReportOptions,
     pub(super) lines: Vec<Line>,
     by_role: Vec<Line>,
     /// They lead at the beginning of a line's runs, in turn. It is not empty.
-    pub(super) leaders: Vec<Start>,
+    pub(super) leaders: Vec<FirstLeader>,
 }
 
 impl Report {
-    pub(super) fn new(deployment: Deployment, options: Options, leaders: Vec<Start>, lines: Vec<Line>) -> Report {
+    pub(super) fn new(
+        deployment: Deployment,
+        options: ReportOptions,
+        leaders: Vec<FirstLeader>,
+        lines: Vec<Line>,
+    ) -> Report {
         let by_role = line::by_role(&deployment, &lines);
         Report { deployment, options, lines, by_role, leaders }
     }

@@ -11,7 +11,7 @@ use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
 
 fn report(deployment: &Deployment) -> Report {
-    Exploration::new(deployment, Options { seeds: 1, ..Options::default() }).unwrap().finish().unwrap()
+    Exploration::new(deployment, ReportOptions { seeds: 1, ..ReportOptions::default() }).unwrap().finish().unwrap()
 }
 
 fn line_of<'a>(report: &'a Report, situation: &Situation) -> &'a Line {
@@ -104,7 +104,7 @@ fn one_or_two_voters_need_each_server() {
 fn given_faults_replace_the_list() {
     let explore = |id| {
         let pause = FaultSpec::new(FailureSpec::Pause(server(id)), 0, Some(8000));
-        Exploration::of_given(&with_servers(2), Options::default(), alloc::vec![alloc::vec![pause]])
+        Exploration::of_given(&with_servers(2), ReportOptions::default(), alloc::vec![alloc::vec![pause]])
     };
     let report = explore(1).unwrap().finish().unwrap();
     assert_eq!(conclusions(&report), [Conclusion::Survives(Scope::Given)]);
@@ -129,7 +129,7 @@ fn three_servers_do_not_survive_every_pair() {
     let mut deployment = Deployment { leader: Some(ServerId(3)), ..with_servers(3) };
     deployment.load.writes_per_second = 1;
     deployment.sites[0].clients = 1;
-    let options = Options { seeds: 1, pairs: true, ..Options::default() };
+    let options = ReportOptions { seeds: 1, pairs: true, ..ReportOptions::default() };
     let report = Exploration::new(&deployment, options).unwrap().finish().unwrap();
 
     let both = Situation::Pair([FailureSpec::Crash(server(1)).into(), FailureSpec::PowerOff(server(2)).into()]);
@@ -142,8 +142,8 @@ fn three_servers_do_not_survive_every_pair() {
 fn every_case_can_run_with_observers_and_sites_without_servers() {
     let mut deployment = Preset::ThreeRegions.deployment();
     deployment.sites.extend([("D", 1), ("E", 1), ("F", 0)].map(|(name, clients)| Site { name: name.into(), clients }));
-    let longest = *Options::DELAYS_MS.end();
-    let options = Options { slow_disk_ms: longest, maintenance: true, seeds: 1, ..Options::default() };
+    let longest = *ReportOptions::DELAYS_MS.end();
+    let options = ReportOptions { slow_disk_ms: longest, maintenance: true, seeds: 1, ..ReportOptions::default() };
     for run in plan::all(&deployment, &deployment.validate().unwrap(), &[(ServerId(1), 1)], options) {
         assert!(run.situation.experiment(&deployment, run.leader, 1).world().is_ok(), "{run:?}");
     }
@@ -180,11 +180,11 @@ fn a_violated_invariant_comes_first_and_its_run_is_the_worst() {
 #[test]
 fn endless_timeouts_and_wrong_options_are_refused() {
     let mut deployment = with_servers(3);
-    let refusal = Exploration::new(&deployment, Options { seeds: 0, ..Options::default() });
+    let refusal = Exploration::new(&deployment, ReportOptions { seeds: 0, ..ReportOptions::default() });
     assert!(matches!(refusal, Err(ExploreError::OutOfRange { option: "seeds", .. })));
 
     deployment.timeouts.sync_limit = 10_000;
-    let refusal = Exploration::new(&deployment, Options::default());
+    let refusal = Exploration::new(&deployment, ReportOptions::default());
     assert!(matches!(refusal, Err(ExploreError::TooLong { limit: 1800, .. })));
 }
 
@@ -227,7 +227,7 @@ fn only_five_servers_survive_a_failure_during_maintenance() {
     let findings = |mut deployment: Deployment| {
         deployment.servers.iter_mut().for_each(|server| server.site = "A".into());
         deployment.load.writes_per_second = 2;
-        let options = Options { seeds: 1, maintenance: true, ..Options::default() };
+        let options = ReportOptions { seeds: 1, maintenance: true, ..ReportOptions::default() };
         let report = Exploration::new(&deployment, options).unwrap().finish().unwrap();
 
         let pairs = report.lines().iter().filter(|line| matches!(line.situation(), Situation::Maintenance(_)));

@@ -28,7 +28,7 @@ impl Harm {
 
 /// A run that harms a client, or at least violates an invariant.
 #[derive(Clone)]
-pub struct Finding {
+pub struct HarmfulRun {
     pub(super) plan: Plan,
     pub(super) commands: Vec<(u32, Command)>,
     pub(super) end_ms: u32,
@@ -38,7 +38,7 @@ pub struct Finding {
     pub(super) removed_faults: usize,
 }
 
-impl Finding {
+impl HarmfulRun {
     /// What a client sees in the end.
     pub fn harm(&self) -> Option<&Harm> {
         self.harm.as_ref()

@@ -22,5 +22,5 @@ mod tests;
 mod texts;
 mod trial;
 
-pub use finding::{Finding, Harm};
+pub use finding::{Harm, HarmfulRun};
 pub use search::Search;

@@ -1,7 +1,7 @@
 //! Removes moves from a plan while it still reaches its goal: long stretches first, in the end single moves.
 
-use super::finding::Finding;
-use super::trial::{Goal, Trial};
+use super::finding::HarmfulRun;
+use super::trial::{Goal, ShrinkTrial};
 
 /// Shorter stretches are tried at every position.
 const SHORT: usize = 4;
@@ -9,7 +9,7 @@ const SHORT: usize = 4;
 const LONG_WAIT_MS: u32 = 1000;
 
 pub(super) struct Reduction {
-    pub smallest: Finding,
+    pub smallest: HarmfulRun,
     goal: Goal,
     /// The stretch that is removed next.
     start: usize,
@@ -19,7 +19,7 @@ pub(super) struct Reduction {
 }
 
 impl Reduction {
-    pub fn new(finding: Finding, goal: Goal) -> Reduction {
+    pub fn new(finding: HarmfulRun, goal: Goal) -> Reduction {
         let length = (finding.plan.moves.len() / 2).max(1);
         Reduction { smallest: finding, goal, start: 0, length, has_changed: false }
     }
@@ -34,10 +34,10 @@ impl Reduction {
 
         let mut plan = self.smallest.plan.clone();
         plan.moves.drain(self.start..plan.moves.len().min(self.start + self.length));
-        match Trial::of(plan, self.goal).finding().filter(|other| self.is_simpler(other)) {
+        match ShrinkTrial::of(plan, self.goal).finding().filter(|other| self.is_simpler(other)) {
             Some(smaller) => {
                 let removed_faults = self.smallest.removed_faults + self.smallest.faults() - smaller.faults();
-                self.smallest = Finding { removed_faults, ..smaller };
+                self.smallest = HarmfulRun { removed_faults, ..smaller };
                 self.has_changed = true;
             }
             None => self.start += if self.length > SHORT { self.length } else { 1 },
@@ -46,7 +46,7 @@ impl Reduction {
     }
 
     /// Without a short wait, a run has the same faults and is only harder to follow.
-    fn is_simpler(&self, other: &Finding) -> bool {
+    fn is_simpler(&self, other: &HarmfulRun) -> bool {
         other.commands.len() < self.smallest.commands.len() || other.end_ms + LONG_WAIT_MS < self.smallest.end_ms
     }
 

@@ -3,9 +3,9 @@
 //! A write is only lost when one majority doesn't know what another has done. Faults at random times rarely get there.
 //! The rounds don't depend on which rule is broken or which bug is planted.
 
-use super::finding::Finding;
+use super::finding::HarmfulRun;
 use super::plan::{Plan, Wait};
-use super::trial::{Goal, Trial};
+use super::trial::{Goal, ShrinkTrial};
 use crate::sim::command::Command;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -26,7 +26,7 @@ const SETTLE_MS: u32 = 30;
 const CONNECT_MS: u32 = 200;
 
 struct Rounds<'a> {
-    trial: Trial,
+    trial: ShrinkTrial,
     rng: &'a mut Rng,
     servers: Vec<ServerId>,
     /// The other servers are cut off. Otherwise they crash.
@@ -37,8 +37,8 @@ struct Rounds<'a> {
 }
 
 /// Continues a plan with random rounds until a write is lost.
-pub(super) fn try_rounds(start: Plan, rng: &mut Rng) -> Option<Finding> {
-    let trial = Trial::of(start, Goal::LostWrite);
+pub(super) fn try_rounds(start: Plan, rng: &mut Rng) -> Option<HarmfulRun> {
+    let trial = ShrinkTrial::of(start, Goal::LostWrite);
     let servers = trial.world.server_ids().collect();
     let partitions = rng.below(3) == 0;
     let mut rounds = Rounds { trial, rng, servers, partitions, last_leader: None, uncertain: Vec::new() };
@@ -61,7 +61,7 @@ impl Rounds<'_> {
         Some(())
     }
 
-    fn play(&mut self, path: &'static str) -> Option<Finding> {
+    fn play(&mut self, path: &'static str) -> Option<HarmfulRun> {
         let group = if path == PATHS[0] && self.one_in(2) { self.servers.clone() } else { self.draw_majority() };
         let victim = *self.rng.pick(&group)?;
         self.switch_to(&group);

@@ -1,10 +1,10 @@
 //! Decides which run is tried next, and when the search ends.
 
-use super::finding::Finding;
+use super::finding::HarmfulRun;
 use super::plan::Plan;
 use super::reduction::Reduction;
 use super::rounds::try_rounds;
-use super::trial::{Goal, Trial};
+use super::trial::{Goal, ShrinkTrial};
 use crate::sim::command::ClientId;
 use crate::sim::spec::FirstVote;
 use crate::sim::sweep::Sweep;
@@ -31,7 +31,7 @@ pub struct Search {
     starts: Vec<Plan>,
     rng: Rng,
     reduction: Option<Reduction>,
-    best: Option<Finding>,
+    best: Option<HarmfulRun>,
     tried: u32,
 }
 
@@ -61,7 +61,7 @@ impl Search {
             let goal = Goal::Violation(rule);
             let finding = (0..SEED_TIMINGS).find_map(|timing| {
                 plan.spec.seed = seed.wrapping_add(timing);
-                Trial::of(plan.clone(), goal).finding()
+                ShrinkTrial::of(plan.clone(), goal).finding()
             })?;
             Some(Reduction::new(finding, goal))
         });
@@ -74,7 +74,7 @@ impl Search {
     }
 
     /// The best reduced run so far: one with harm if there is any, and then the one with the fewest faults.
-    pub fn best(&self) -> Option<&Finding> {
+    pub fn best(&self) -> Option<&HarmfulRun> {
         self.best.as_ref()
     }
 
@@ -101,12 +101,12 @@ impl Search {
         true
     }
 
-    fn keep(&mut self, finding: Finding) {
+    fn keep(&mut self, finding: HarmfulRun) {
         if finding.harm.is_none() {
             self.starts.push(finding.plan.clone());
         }
 
-        let rank = |finding: &Finding| (finding.harm.is_none(), finding.faults(), finding.commands.len());
+        let rank = |finding: &HarmfulRun| (finding.harm.is_none(), finding.faults(), finding.commands.len());
         if self.best().is_none_or(|best| rank(&finding) < rank(best)) {
             self.best = Some(finding);
         }

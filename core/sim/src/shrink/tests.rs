@@ -1,6 +1,6 @@
 use super::plan::{Plan, PlannedMove, is_fault};
-use super::trial::{Goal, Trial};
-use super::{Finding, Search};
+use super::trial::{Goal, ShrinkTrial};
+use super::{HarmfulRun, Search};
 use crate::scenario::Player;
 use crate::sim::PublishedBug;
 use crate::sim::check::Rule;
@@ -11,7 +11,7 @@ use zebu_protocol::config::BrokenRule;
 /// The seed of a new run in the lab.
 const SEED: u64 = 22;
 
-fn assert_repeats(finding: &Finding) {
+fn assert_repeats(finding: &HarmfulRun) {
     Player::of(finding.run()).run_to_end().unwrap();
 }
 
@@ -25,13 +25,13 @@ fn assert_is_reduced(broken: Option<BrokenRule>, bug: Option<PublishedBug>) {
     for index in 0..finding.plan.moves.len() {
         let mut plan = finding.plan.clone();
         if matches!(plan.moves.remove(index), PlannedMove::Give(command) if is_fault(&command)) {
-            assert!(Trial::of(plan, Goal::LostWrite).finding().is_none(), "{broken:?} {bug:?}: move {index}");
+            assert!(ShrinkTrial::of(plan, Goal::LostWrite).finding().is_none(), "{broken:?} {bug:?}: move {index}");
         }
     }
 
     let mut correct = Plan { bug: None, ..finding.plan.clone() };
     correct.spec.broken = None;
-    let trial = Trial::of(correct, Goal::LostWrite);
+    let trial = ShrinkTrial::of(correct, Goal::LostWrite);
     assert!(trial.finding().is_none());
     assert_eq!(trial.world.checks().first(), None);
 }

@@ -1,6 +1,6 @@
 //! Plays a plan, and judges it by what its clients are told.
 
-use super::finding::{Finding, Harm};
+use super::finding::{Harm, HarmfulRun};
 use super::plan::{Plan, PlannedMove, Wait};
 use crate::sim::check::Rule;
 use crate::sim::command::{ClientId, Command};
@@ -32,7 +32,7 @@ pub(super) enum Goal {
 
 /// A run under way. Commands are given at whole milliseconds, so that a scenario file can repeat it.
 #[derive(Clone)]
-pub(super) struct Trial {
+pub(super) struct ShrinkTrial {
     pub world: World,
     /// The moves that had an effect.
     pub played: Plan,
@@ -40,12 +40,12 @@ pub(super) struct Trial {
     goal: Goal,
 }
 
-impl Trial {
-    pub fn of(mut plan: Plan, goal: Goal) -> Trial {
+impl ShrinkTrial {
+    pub fn of(mut plan: Plan, goal: Goal) -> ShrinkTrial {
         let world = World::new(WorldSpec { trace: false, ..plan.spec.clone() }).with_bug(plan.bug);
         let moves = core::mem::take(&mut plan.moves);
 
-        let mut trial = Trial { world, played: plan, commands: Vec::new(), goal };
+        let mut trial = ShrinkTrial { world, played: plan, commands: Vec::new(), goal };
         for next in moves {
             match next {
                 PlannedMove::Give(command) => trial.give(command),
@@ -131,7 +131,7 @@ impl Trial {
     }
 
     /// The run so far, if it has reached its goal.
-    pub fn finding(&self) -> Option<Finding> {
+    pub fn finding(&self) -> Option<HarmfulRun> {
         match self.goal {
             Goal::Violation(_) => self.has_wanted_violation().then(|| self.conclude(self.played.clone(), None)),
             Goal::LostWrite => self.lost_write(),
@@ -139,7 +139,7 @@ impl Trial {
     }
 
     /// Lets a new client read a znode that the writer has seen. Opening a session is a write, so it isn't stale.
-    fn lost_write(&self) -> Option<Finding> {
+    fn lost_write(&self) -> Option<HarmfulRun> {
         let (server, writer) = (self.world.leader()?, self.played.writer);
         let tree = &self.world.processes().running_server(server)?.store().0.tree;
         let successes = self.world.transcript(writer).filter_map(|entry| entry.confirmed());
@@ -159,9 +159,9 @@ impl Trial {
         (error == ZkError::NoNode).then(|| trial.conclude(self.played.clone(), Some(harm)))
     }
 
-    fn conclude(&self, plan: Plan, harm: Option<Harm>) -> Finding {
+    fn conclude(&self, plan: Plan, harm: Option<Harm>) -> HarmfulRun {
         let rule = self.world.checks().first().map(|(rule, _)| rule);
-        Finding { plan, commands: self.commands.clone(), end_ms: self.now_ms(), rule, harm, removed_faults: 0 }
+        HarmfulRun { plan, commands: self.commands.clone(), end_ms: self.now_ms(), rule, harm, removed_faults: 0 }
     }
 }
 

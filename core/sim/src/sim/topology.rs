@@ -10,7 +10,7 @@ use zebu_stream::ClientId;
 
 /// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Node {
+pub(crate) enum LinkEnd {
     Server(ServerId),
     /// All clients of the site with this index.
     Clients(usize),
@@ -19,7 +19,7 @@ pub(crate) enum Node {
 /// The latencies of a deployment's network, and how long its servers and clients try to connect.
 #[derive(Debug)]
 pub(crate) struct Distances {
-    pub one_way: BTreeMap<(Node, Node), Span>,
+    pub one_way: BTreeMap<(LinkEnd, LinkEnd), Span>,
     pub server_dial_timeout: Duration,
     pub client_dial_timeout: Duration,
 }
@@ -32,21 +32,21 @@ pub(crate) struct Topology {
     /// The index of each client's site. A client that isn't listed is in the first site.
     pub client_sites: BTreeMap<ClientId, usize>,
     /// Links between clients and servers that are cut, in one direction each.
-    pub client_cuts: BTreeSet<(Node, Node)>,
-    pub client_delays: BTreeMap<(Node, Node), Duration>,
+    pub client_cuts: BTreeSet<(LinkEnd, LinkEnd)>,
+    pub client_delays: BTreeMap<(LinkEnd, LinkEnd), Duration>,
     /// Servers whose machine has no power. A connection attempt to one gets no response, not even a refusal.
     pub powered_off: BTreeSet<ServerId>,
 }
 
 impl Topology {
-    pub fn node(&self, place: Place) -> Node {
+    pub fn node(&self, place: Place) -> LinkEnd {
         match place {
-            Place::Server(id) => Node::Server(id),
-            Place::Client(id) => Node::Clients(self.client_sites.get(&id).copied().unwrap_or(0)),
+            Place::Server(id) => LinkEnd::Server(id),
+            Place::Client(id) => LinkEnd::Clients(self.client_sites.get(&id).copied().unwrap_or(0)),
         }
     }
 
-    fn link(&self, from: Place, to: Place) -> (Node, Node) {
+    fn link(&self, from: Place, to: Place) -> (LinkEnd, LinkEnd) {
         (self.node(from), self.node(to))
     }
 

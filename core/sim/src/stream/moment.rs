@@ -2,7 +2,7 @@
 
 use super::mirror::{Mirror, MirroredServer};
 use crate::sim::deployment::{Assumed, Location, RoundTrip};
-use crate::sim::origin::{Assumption, Moment, MomentError, OriginError, Role};
+use crate::sim::origin::{Assumption, Moment, MomentError, OriginError, ReportedRole};
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;
@@ -74,10 +74,10 @@ impl Mirror {
         }
     }
 
-    fn role_of(&self, server: &MirroredServer) -> Option<Role> {
+    fn role_of(&self, server: &MirroredServer) -> Option<ReportedRole> {
         let status = status(server).filter(|status| server.is_running && status.serving)?;
         let learners = self.ids(&|other| other.id != server.id && status.learners.contains(&other.id));
-        Some(Role { server: server.id, leader: status.leader?, epoch: status.epoch, learners })
+        Some(ReportedRole { server: server.id, leader: status.leader?, epoch: status.epoch, learners })
     }
 
     fn add_reported_servers(&self, moment: &mut Moment) {
@@ -101,7 +101,7 @@ impl Mirror {
                 matches!(server.observation, Some(Observation::NoQuorum | Observation::Unread(Unread::NoAnswer)));
             server.summary.is_none() && !is_out && self.presence(server.id) != Presence::Down
         };
-        if let Some(Role { leader, epoch, mut learners, .. }) = self.role_of(newest) {
+        if let Some(ReportedRole { leader, epoch, mut learners, .. }) = self.role_of(newest) {
             if missing.contains(&leader) {
                 let follows = |server: &MirroredServer| self.role_of(server).is_some_and(|role| role.leader == leader);
                 learners = self.ids(&|server| server.id != leader && (may_serve(server) || follows(server)));
@@ -111,7 +111,7 @@ impl Mirror {
             for server in moment.origin.servers.iter_mut().filter(|server| running.contains(&server.id)) {
                 server.is_down = false;
                 let learners = if server.id == leader { learners.clone() } else { Vec::new() };
-                moment.roles.push(Role { server: server.id, leader, epoch, learners });
+                moment.roles.push(ReportedRole { server: server.id, leader, epoch, learners });
             }
             missing.retain(|id| !running.contains(id));
             moment.assume(Assumption::Copied, running);

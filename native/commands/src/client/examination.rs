@@ -7,7 +7,7 @@ use super::contact::{Contact, Counters};
 use super::roster::{MemberStatus, Presence, Roster};
 use super::server_status::{Role, ServerStatus, StatusError, concern_of};
 use super::time_limit::timeout;
-use super::{Options, start};
+use super::{ClientOptions, start};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -42,7 +42,7 @@ pub struct Examination<'a> {
     pub limit: Duration,
     /// Where to make one write, if the user has asked for that: at the leader, or else at a follower, since a leader may
     /// take no clients.
-    pub probes: Vec<Options>,
+    pub probes: Vec<ClientOptions>,
 }
 
 /// A server that serves clients.
@@ -269,7 +269,7 @@ fn lacks_files(has_files: [bool; 2], has_logged: bool) -> bool {
 
 /// A check of the root's version goes to every disk like any write, whether it succeeds or not, and changes nothing.
 /// Returns whether it was answered in time, or `None` if no server has kept the connection, as at `maxClientCnxns`.
-async fn write_once(places: Vec<Options>, limit: Duration) -> Option<bool> {
+async fn write_once(places: Vec<ClientOptions>, limit: Duration) -> Option<bool> {
     let mut is_answered = None;
     for options in places.into_iter().take(2) {
         let (client, _events) = start(options);

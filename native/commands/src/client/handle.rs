@@ -1,7 +1,7 @@
 //! The handle to a running client.
 
 use super::run;
-use super::status::{Incoming, Options, ReplyTo, Status, TaskCommand};
+use super::status::{ClientOptions, Incoming, ReplyTo, Status, TaskCommand};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
 use zebu_client::client::{Answer, ClientState, Credential, Ending, HostPort, RequestError};
@@ -34,7 +34,7 @@ impl PendingAnswer {
 
 /// Starts a client on the current tokio runtime. It connects at once and keeps its session, also when it has to change the
 /// server, until the session is closed.
-pub fn start(options: Options) -> (Handle, Events) {
+pub fn start(options: ClientOptions) -> (Handle, Events) {
     let (commands, queue) = mpsc::unbounded_channel();
     let (sender, events) = mpsc::unbounded_channel();
     let first = Status {

@@ -3,7 +3,7 @@
 use super::admin::{Admin, AdminError};
 use super::server_status::{Role, ServerStatus, StatusError};
 use super::time_limit::timeout;
-use super::{Options, four_letter_word, start};
+use super::{ClientOptions, four_letter_word, start};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -53,7 +53,7 @@ impl Identity {
     /// The server doesn't serve clients, or tells nothing.
     pub async fn at_client_port(
         address: &HostPort,
-        options: Options,
+        options: ClientOptions,
         limit: Duration,
     ) -> Result<Identity, IdentityError> {
         let tls = options.tls.clone();
@@ -129,7 +129,7 @@ impl Identity {
         })
     }
 
-    async fn by_session(address: &HostPort, options: Options, limit: Duration) -> Option<Identity> {
+    async fn by_session(address: &HostPort, options: ClientOptions, limit: Duration) -> Option<Identity> {
         let (client, _events) = start(options);
         let answer = timeout(limit, client.request(Request::GetData { path: path::CONFIG.into(), watch: false })).await;
         let session = client.status().session;

@@ -37,7 +37,7 @@ pub mod wait;
 
 pub use dial::{Stream, dial, four_letter_word, long_four_letter_word};
 pub use handle::{Events, Handle, PendingAnswer, start};
-pub use status::{Incoming, Options};
+pub use status::{ClientOptions, Incoming};
 
 /// Why a server may answer a valid write with `BadArguments`.
 pub(crate) const BAD_ARGUMENTS_NOTE: &str = "the ensemble may be short of disk or memory, which `zebu status` shows, or \

@@ -2,11 +2,11 @@
 
 use super::login::SaslLogin;
 use super::route::{self, DEFAULT_DIR, Route, Who};
-use super::status::Options;
+use super::status::ClientOptions;
 use zebu_protocol::error::ZkError;
 
 /// The remedy for an error of a session with these options. `None` if the error is not about access.
-pub fn for_access(error: ZkError, options: &Options, route: &Route) -> Option<String> {
+pub fn for_access(error: ZkError, options: &ClientOptions, route: &Route) -> Option<String> {
     let remedy = match error {
         ZkError::NoAuth => return Some(for_missing_permission(options, route)),
         ZkError::SessionClosedRequireAuth => {
@@ -23,7 +23,7 @@ pub fn for_access(error: ZkError, options: &Options, route: &Route) -> Option<St
     Some(remedy.into())
 }
 
-fn for_missing_permission(options: &Options, route: &Route) -> String {
+fn for_missing_permission(options: &ClientOptions, route: &Route) -> String {
     let has_password = !options.credentials.is_empty() || matches!(options.sasl, Some(SaslLogin::Password(_)));
     let has_ticket = matches!(options.sasl, Some(SaslLogin::Kerberos(_)));
     match &route.who {

@@ -3,7 +3,7 @@
 use super::access::{self, Access, AccessError, AccessFlags};
 use super::login::{AuthFileError, Login, SaslLogin};
 use super::own_server::{self, StoresError};
-use super::status::Options;
+use super::status::ClientOptions;
 use crate::output::say_error;
 use std::fs::File;
 use std::io::ErrorKind;
@@ -216,10 +216,10 @@ impl Route {
     }
 
     /// The settings for a session at one of the servers.
-    pub fn options(&self) -> Options {
+    pub fn options(&self) -> ClientOptions {
         // The operator's login may be valid only at the server of its zoo.cfg.
         let first = if self.endpoints.is_some() { self.servers.hosts.first().cloned() } else { None };
-        Options {
+        ClientOptions {
             to: self.servers.clone(),
             first,
             timeout: Duration::from_secs(10),
@@ -231,8 +231,11 @@ impl Route {
     }
 
     /// The settings for a session at this one server.
-    pub fn options_at(&self, address: &HostPort) -> Options {
-        Options { to: ConnectString { hosts: vec![address.clone()], chroot: Default::default() }, ..self.options() }
+    pub fn options_at(&self, address: &HostPort) -> ClientOptions {
+        ClientOptions {
+            to: ConnectString { hosts: vec![address.clone()], chroot: Default::default() },
+            ..self.options()
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::dial::{EXPECTS_TLS, Stream, TLS_ALERT, connect_error, dial, explain_failure, probe};
 use super::kerberos::{Attempt, KerberosFailure, KerberosLogin};
 use super::login::SaslLogin;
-use super::status::{Incoming, Options, ReplyTo, Status, TaskCommand};
+use super::status::{ClientOptions, Incoming, ReplyTo, Status, TaskCommand};
 use bytes::{Buf as _, Bytes, BytesMut};
 use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
@@ -43,11 +43,11 @@ struct Socket {
     /// Whether TLS has sent everything.
     flushed: bool,
     /// `None` without Kerberos, and after the login.
-    login: Option<PendingLogin>,
+    login: Option<PendingKerberosLogin>,
 }
 
 /// A Kerberos login. The connector does no I/O, so it takes no part: it learns of the session only after the login.
-struct PendingLogin {
+struct PendingKerberosLogin {
     attempt: Attempt,
     /// The server's response to the connect request, once it has arrived.
     greeting: Option<Bytes>,
@@ -74,7 +74,7 @@ struct Runner {
 
 /// Runs until the last handle is dropped.
 pub(super) async fn run(
-    options: Options,
+    options: ClientOptions,
     mut queue: mpsc::UnboundedReceiver<TaskCommand>,
     events: mpsc::UnboundedSender<Incoming>,
     show: watch::Sender<Status>,
@@ -343,7 +343,7 @@ impl Runner {
         match ticket {
             Ok(attempt) => {
                 if let Some(socket) = &mut self.socket {
-                    socket.login = Some(PendingLogin { attempt, greeting: None });
+                    socket.login = Some(PendingKerberosLogin { attempt, greeting: None });
                 }
                 self.step(Connector::on_dialed);
             }

@@ -10,7 +10,7 @@ use zebu_server::tls::ClientTls;
 
 /// The settings of a client.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct ClientOptions {
     /// The servers and the chroot.
     pub to: ConnectString,
     /// The server to try first; `None` for any.
@@ -27,11 +27,11 @@ pub struct Options {
     pub tls: Option<ClientTls>,
 }
 
-impl Options {
+impl ClientOptions {
     /// For a session at exactly this server, without credentials.
-    pub fn to(address: &HostPort, tls: Option<ClientTls>) -> Options {
+    pub fn to(address: &HostPort, tls: Option<ClientTls>) -> ClientOptions {
         let to = ConnectString { hosts: vec![address.clone()], chroot: Default::default() };
-        Options {
+        ClientOptions {
             to,
             first: None,
             timeout: Duration::from_secs(10),

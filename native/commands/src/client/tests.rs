@@ -49,8 +49,8 @@ pub(crate) async fn listen() -> (TcpListener, String) {
     (listener, address)
 }
 
-pub(crate) fn options(to: &str) -> Options {
-    Options {
+pub(crate) fn options(to: &str) -> ClientOptions {
+    ClientOptions {
         first: None,
         to: to.parse().unwrap(),
         timeout: Duration::from_secs(4),
@@ -147,7 +147,8 @@ async fn the_status_says_why_a_server_cant_be_used() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_session_and_its_ephemeral_znode_survive_a_rolling_restart() {
     let mut ensemble = zebu_server::Ensemble::start(3).unwrap();
-    let (client, _events) = start(Options { timeout: Duration::from_secs(40), ..options(&ensemble.connect_string()) });
+    let (client, _events) =
+        start(ClientOptions { timeout: Duration::from_secs(40), ..options(&ensemble.connect_string()) });
     let request = |text| client.request(zebu_client::client::command_line::parse(text).unwrap());
     request("create -e /mine x").await.unwrap();
 

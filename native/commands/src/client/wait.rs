@@ -4,7 +4,7 @@ use super::dial::{EXPECTS_TLS, Stream, dial};
 use super::handle::Handle;
 use super::login::SaslLogin;
 use super::server_status::{Role, ServerStatus, StatusError};
-use super::status::Options;
+use super::status::ClientOptions;
 use std::fmt;
 use std::io;
 use std::time::Duration;
@@ -65,7 +65,7 @@ pub enum Obstacle {
 
 impl Wait {
     /// Takes two seconds. Drop the future when the wait is over.
-    pub async fn explain(client: &Handle, options: &Options) -> Wait {
+    pub async fn explain(client: &Handle, options: &ClientOptions) -> Wait {
         sleep(ORDINARY_WAIT).await;
 
         let status = client.status();

@@ -14,23 +14,23 @@ use zebu_server::config_file::{ConfigError, JavaArgs, Store, TlsCfg, ZooCfg};
 use zebu_server::platform::usage;
 use zebu_server::support::files::{FileError, folder_of, is_same, remove, rename};
 use zebu_server::support::user_file::SizeLimit;
-use zebu_server::tls::{Authority, Holder, Summary, TlsError, inspect};
+use zebu_server::tls::{Authority, CertificateSummary, Holder, TlsError, inspect};
 
 /// X.509 allows no longer common name.
 const MAX_NAME: usize = 64;
 
 /// Arguments of `zebu cert`.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct CertArgs {
     /// The server's zoo.cfg, or its directory. [default: ZEBU_SERVER, or /etc/zebu]
     #[arg(short = 's', long = "server", value_name = "ZOO_CFG", global = true)]
     config: Option<PathBuf>,
     #[command(subcommand)]
-    command: Command,
+    command: CertAction,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Command {
+enum CertAction {
     /// Show this server's certificate and the trusted authorities, and when they expire.
     ///
     /// The exit code is 1 if other servers or clients would refuse the certificate.
@@ -105,7 +105,7 @@ enum CertError {
 }
 
 /// Runs it.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &CertArgs) -> ExitCode {
     match execute(args) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -115,19 +115,19 @@ pub fn run(args: &Args) -> ExitCode {
     }
 }
 
-fn execute(args: &Args) -> Result<(), CertError> {
+fn execute(args: &CertArgs) -> Result<(), CertError> {
     let mut cfg = ZooCfg::review(&config_path(args)?, &JavaArgs::default())?.result?;
     if ports(&mut cfg).is_empty() {
         return Err(CertError::NoTls(cfg.file));
     }
     match &args.command {
-        Command::Show { json } => show(cfg, *json),
-        Command::Renew { days, certificate } => renew(cfg, certificate, *days),
-        Command::Issue { name, output, days, overwrite } => issue(&cfg, name, output, *days, *overwrite),
+        CertAction::Show { json } => show(cfg, *json),
+        CertAction::Renew { days, certificate } => renew(cfg, certificate, *days),
+        CertAction::Issue { name, output, days, overwrite } => issue(&cfg, name, output, *days, *overwrite),
     }
 }
 
-fn config_path(args: &Args) -> Result<PathBuf, CertError> {
+fn config_path(args: &CertArgs) -> Result<PathBuf, CertError> {
     if let Some(path) = &args.config {
         return Ok(path.clone());
     }
@@ -166,7 +166,7 @@ fn show(mut cfg: ZooCfg, as_json: bool) -> Result<(), CertError> {
         let found = if is_own { vec![inspect::own_certificate(store)?] } else { inspect::trusted_certificates(store)? };
         for summary in found {
             let hosts = if is_own { &summary.hosts[..] } else { &[] };
-            let Summary { subject, expires, .. } = &summary;
+            let CertificateSummary { subject, expires, .. } = &summary;
             let file = store.file.display().to_string();
             if !as_json {
                 say!("{file}: {usage} certificate {subject}{}, {}", for_hosts(hosts), validity(*expires));
@@ -237,7 +237,7 @@ fn renew(mut cfg: ZooCfg, flags: &CertificateFlags, days: u16) -> Result<(), Cer
     rename(&new, &file)?;
 
     warn(&warnings);
-    let Summary { subject, hosts, expires } = inspect::own_certificate(&Store::without_password(&file))?;
+    let CertificateSummary { subject, hosts, expires } = inspect::own_certificate(&Store::without_password(&file))?;
     say!("wrote {}: {subject}{}, {}", file.display(), for_hosts(&hosts), validity(expires));
     if ports(&mut cfg).iter().all(|port| port.reload) {
         say!("A running server uses it for new connections. No restart is needed.");
@@ -300,7 +300,7 @@ fn issue(cfg: &ZooCfg, name: &str, dir: &Path, days: u16, overwrite: bool) -> Re
     }
     files::write_secret(&file, &authority.issue(name, Holder::Client, days)?.key_store())?;
 
-    let Summary { subject, expires, .. } = inspect::own_certificate(&Store::without_password(&file))?;
+    let CertificateSummary { subject, expires, .. } = inspect::own_certificate(&Store::without_password(&file))?;
     say!("wrote {}: the key and the certificate of {subject}, {}", file.display(), validity(expires));
     say!("Give the client this file and {}. Its identity in ACLs is x509:{subject}.", ca.display());
     Ok(())

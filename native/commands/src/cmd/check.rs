@@ -19,17 +19,17 @@ const EFFECTS: &str = "Changes nothing and opens no port. The exit code is 0 if 
 /// Arguments of `zebu check`.
 #[derive(clap::Args, Debug)]
 #[command(after_help = EFFECTS)]
-pub struct Args {
+pub struct CheckArgs {
     /// The path of zoo.cfg, or of the directory that contains it.
     #[arg(value_name = "ZOO_CFG", default_value = "/etc/zebu/zoo.cfg")]
     config: PathBuf,
     #[command(flatten)]
-    options: Options,
+    options: CheckOptions,
 }
 
 /// The options that `zebu migrate check` has too.
 #[derive(clap::Args, Debug)]
-pub(super) struct Options {
+pub(super) struct CheckOptions {
     #[command(flatten)]
     pub java: JavaArgs,
     /// Print JSON.
@@ -38,7 +38,7 @@ pub(super) struct Options {
 }
 
 /// What a check has found.
-pub(super) struct Report {
+pub(super) struct CheckReport {
     would_start: bool,
     pub findings: Vec<JudgedSetting>,
     notes: BTreeMap<Topic, Vec<String>>,
@@ -83,12 +83,12 @@ impl Topic {
 }
 
 /// Runs the command.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &CheckArgs) -> ExitCode {
     let review = match ZooCfg::review(&args.config, &args.options.java) {
         Ok(review) => review,
         Err(error) => return failed(error),
     };
-    match Report::of(review) {
+    match CheckReport::of(review) {
         Ok((report, _)) => report.print(&args.options),
         Err(error) => failed(error),
     }
@@ -111,10 +111,10 @@ fn file_errors(cfg: &ZooCfg) -> Vec<String> {
     errors
 }
 
-impl Report {
+impl CheckReport {
     /// Tries the files that the settings name. Also returns the configuration, unless a setting is refused.
-    pub fn of(review: Review<ZooCfg>) -> io::Result<(Report, Option<ZooCfg>)> {
-        let mut report = Report {
+    pub fn of(review: Review<ZooCfg>) -> io::Result<(CheckReport, Option<ZooCfg>)> {
+        let mut report = CheckReport {
             would_start: false,
             findings: review.findings,
             notes: BTreeMap::new(),
@@ -142,7 +142,7 @@ impl Report {
     }
 
     /// Returns the exit code of the check.
-    pub fn print(&self, options: &Options) -> ExitCode {
+    pub fn print(&self, options: &CheckOptions) -> ExitCode {
         match try_line(format_args!("{}", if options.json { self.json() } else { self.text() })) {
             Ok(_) => ExitCode::from(u8::from(!self.passes())),
             Err(error) => failed(error),

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
 use zebu_core::config::BrokenRule;
-use zebu_core::exhaustive::{self, Bounds, Counterexample, Report};
+use zebu_core::exhaustive::{self, Bounds, Counterexample, SearchReport};
 use zebu_core::sim::PublishedBug;
 
 /// How far the searches go.
@@ -28,7 +28,7 @@ pub fn run(size: Size, broken: Option<BrokenRule>, file: Option<&Path>) -> ExitC
 
     for bounds in all {
         let began = Instant::now();
-        let Report { states, depth, counterexample, .. } = search(*bounds, broken);
+        let SearchReport { states, depth, counterexample, .. } = search(*bounds, broken);
         if let Some(found) = counterexample {
             say!("{bounds}: a rule is broken after {} events", found.moves.len());
             show(&found, file);
@@ -57,7 +57,7 @@ pub fn run_with_bug(bug: PublishedBug, wants_file: bool) -> ExitCode {
         return ExitCode::from(2);
     }
 
-    let Report { states, counterexample, .. } = exhaustive::search_for_loss(bug, &mut |_| {});
+    let SearchReport { states, counterexample, .. } = exhaustive::search_for_loss(bug, &mut |_| {});
     let Some(found) = counterexample else {
         say!("{} loses no write in {} states", bug.name(), HumanCount(states));
         return ExitCode::SUCCESS;
@@ -67,7 +67,7 @@ pub fn run_with_bug(bug: PublishedBug, wants_file: bool) -> ExitCode {
     ExitCode::FAILURE
 }
 
-fn search(bounds: Bounds, broken: Option<BrokenRule>) -> Report {
+fn search(bounds: Bounds, broken: Option<BrokenRule>) -> SearchReport {
     let spinner = ProgressBar::new_spinner();
     let report =
         exhaustive::search(bounds, broken, &mut |states| spinner.set_message(format!("{} states", HumanCount(states))));

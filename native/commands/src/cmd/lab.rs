@@ -12,7 +12,7 @@ use crate::lab::data_folder;
 use crate::lab::export::{self, Export};
 use crate::lab::files::{EmbeddedLab, LabFiles};
 use crate::lab::routes::{self, Live};
-use crate::lab::servers::{Access, Given, GivenAddress, Servers};
+use crate::lab::servers::{Given, GivenAddress, LabAccess, Servers};
 use crate::output::{say, say_error};
 use std::error::Error;
 use std::net::SocketAddr;
@@ -28,7 +28,7 @@ use zebu_stream::Decoder;
 
 /// Arguments of `zebu lab`.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct LabArgs {
     /// Open a file that was saved in the lab or written by `zebu sim`.
     #[arg(group = "source")]
     file: Option<PathBuf>,
@@ -91,7 +91,7 @@ fn one_line(text: &str) -> Result<String, &'static str> {
 }
 
 /// Exports the lab, or serves it until Ctrl-C.
-pub fn run(args: Args, lab: EmbeddedLab) -> ExitCode {
+pub fn run(args: LabArgs, lab: EmbeddedLab) -> ExitCode {
     match export_or_serve(args, lab) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -101,7 +101,7 @@ pub fn run(args: Args, lab: EmbeddedLab) -> ExitCode {
     }
 }
 
-fn export_or_serve(mut args: Args, lab: EmbeddedLab) -> Result<(), Box<dyn Error>> {
+fn export_or_serve(mut args: LabArgs, lab: EmbeddedLab) -> Result<(), Box<dyn Error>> {
     let files = LabFiles::choose(args.lab.take(), lab)?;
     if let Some(path) = &args.export.path {
         return Ok(export::run(&files, path, args.export.url.as_deref())?);
@@ -111,7 +111,7 @@ fn export_or_serve(mut args: Args, lab: EmbeddedLab) -> Result<(), Box<dyn Error
     runtime.block_on(serve(args, files))
 }
 
-async fn serve(mut args: Args, files: LabFiles) -> Result<(), Box<dyn Error>> {
+async fn serve(mut args: LabArgs, files: LabFiles) -> Result<(), Box<dyn Error>> {
     // On the machine of a server, 8080 belongs to its AdminServer.
     let port = if args.servers.is_empty() && args.data.is_empty() { 8080 } else { 8000 };
     let http = args.http.unwrap_or(SocketAddr::from(([127, 0, 0, 1], port)));
@@ -157,13 +157,13 @@ fn access_key() -> Result<String, String> {
 /// The servers that the lab watches.
 struct Watched {
     given: Given,
-    access: Access,
+    access: LabAccess,
     /// Whether the lab reads with credentials that its visitors may not have.
     has_credentials: bool,
 }
 
 impl Watched {
-    fn find(args: Args) -> Result<Watched, Box<dyn Error>> {
+    fn find(args: LabArgs) -> Result<Watched, Box<dyn Error>> {
         let given = args.access.read()?;
         let mut addresses = Vec::new();
         for target in &args.servers {
@@ -184,7 +184,7 @@ impl Watched {
         let has_credentials = authorization != "ip" || given.identity.is_some();
         let (command_url, tls, filter) = (args.command_url, route::given_tls(&given)?, args.filter);
         let admin_tls = tls.clone();
-        let access = Access { command_url, authorization, tls, admin_tls, filter, is_in_demo: false };
+        let access = LabAccess { command_url, authorization, tls, admin_tls, filter, is_in_demo: false };
         Ok(Watched { given: Given { addresses, members: None }, access, has_credentials })
     }
 
@@ -199,7 +199,7 @@ impl Watched {
         let route = Route::to_server(endpoints, given)?;
         let (start, has_own_port) = (start_of(&route), route.require_own_server().is_ok());
 
-        let mut access = Access {
+        let mut access = LabAccess {
             command_url: admin_route::DEFAULT_PATH.into(),
             authorization: login::authorization(&route.credentials, route.sasl.as_ref())?,
             admin_tls: route.tls.clone(),
@@ -256,7 +256,7 @@ fn read_file(path: &Path) -> Result<Vec<u8>, Box<dyn Error>> {
     if matches!(decoder.next_record(), Ok(Some(_))) { Ok(bytes) } else { Err(OTHER.into()) }
 }
 
-fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
+fn read_data(args: &LabArgs) -> Result<Vec<u8>, Box<dyn Error>> {
     if args.filter != Filter::default() {
         return Err("--data loads all znodes; the only filter that works with it is --no-contents".into());
     }
@@ -279,14 +279,14 @@ fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
 }
 
 #[cfg(feature = "recording")]
-fn read_recordings(args: &Args) -> Result<Live, Box<dyn Error>> {
+fn read_recordings(args: &LabArgs) -> Result<Live, Box<dyn Error>> {
     let at = args.at.map(|at| zebu_protocol::time::Instant(at.as_microsecond().max(0).unsigned_abs()));
     let recordings = crate::lab::recordings::Recordings::open(&args.recording, &args.filter, at)?;
     Ok(Live::Recordings(recordings.into()))
 }
 
 #[cfg(not(feature = "recording"))]
-fn read_recordings(_: &Args) -> Result<Live, Box<dyn Error>> {
+fn read_recordings(_: &LabArgs) -> Result<Live, Box<dyn Error>> {
     Err("this program was built without the feature `recording`; use a default build".into())
 }
 
@@ -305,7 +305,7 @@ mod tests {
     #[derive(clap::Parser)]
     struct Command {
         #[command(flatten)]
-        args: Args,
+        args: LabArgs,
     }
 
     #[test]
@@ -348,7 +348,7 @@ mod tests {
         std::fs::write(dir.join("log.1"), log).unwrap();
         for no_contents in [false, true] {
             let args = Command::parse_from(["lab", "--data", dir.to_str().unwrap()]).args;
-            let served = read_data(&Args { no_contents, ..args }).unwrap();
+            let served = read_data(&LabArgs { no_contents, ..args }).unwrap();
             let text = String::from_utf8_lossy(&served);
             assert!(!text.contains("HASH"));
             for user in ["table", "plain", "container", "ttl", "set", "multi"] {

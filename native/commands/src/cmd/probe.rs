@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 /// Arguments of `zebu probe`. They are those of `zebu serve`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct Args {
+pub struct ProbeArgs {
     /// The server's configuration file, or the directory that contains zoo.cfg.
     config: PathBuf,
     #[command(flatten)]
@@ -43,7 +43,7 @@ enum ProbeError {
 }
 
 /// Runs it. Every failure has the exit code 1, because container engines reserve 2.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &ProbeArgs) -> ExitCode {
     match probe(args) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -53,7 +53,7 @@ pub fn run(args: &Args) -> ExitCode {
     }
 }
 
-fn probe(args: &Args) -> Result<(), ProbeError> {
+fn probe(args: &ProbeArgs) -> Result<(), ProbeError> {
     let cfg = ZooCfg::review(&args.config, &args.java)?.result?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(ProbeError::Runtime)?;
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use zebu_core::scenario::Run;
-use zebu_core::shrink::{Finding, Search};
+use zebu_core::shrink::{HarmfulRun, Search};
 use zebu_scenario_file::saved_run::{SavedRun, Script};
 use zebu_server::support::files::FileError;
 
@@ -38,7 +38,7 @@ fn finish(mut search: Search) -> Search {
     search
 }
 
-fn print_run(finding: &Finding, tried: u32) {
+fn print_run(finding: &HarmfulRun, tried: u32) {
     let servers = finding.run().setup().spec().servers;
     let faults = finding.faults();
     let removed = finding.removed_faults();

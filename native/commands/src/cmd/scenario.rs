@@ -13,13 +13,13 @@ use zebu_scenario_file::{MAX_SIZE, Mistake, Problem, ScenarioFile};
 
 /// Run or list scenarios.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct ScenarioArgs {
     #[command(subcommand)]
-    action: Action,
+    action: ScenarioAction,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Action {
+enum ScenarioAction {
     /// Run a scenario and check its expected outcome.
     Run {
         /// A scenario file, the name of a bundled scenario, or - for standard input.
@@ -37,10 +37,10 @@ enum Action {
 }
 
 /// Runs the command. The exit code is 1 if a scenario can't be read or has another outcome than expected.
-pub fn run(args: Args, build: Build) -> ExitCode {
+pub fn run(args: ScenarioArgs, build: Build) -> ExitCode {
     let done = match args.action {
-        Action::Run { which, trace, seed } => run_one(&which, trace, seed, build),
-        Action::List => list(build),
+        ScenarioAction::Run { which, trace, seed } => run_one(&which, trace, seed, build),
+        ScenarioAction::List => list(build),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

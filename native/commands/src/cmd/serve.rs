@@ -18,7 +18,7 @@ use zebu_server::run::{Prepared, ServeError};
 
 /// Arguments of `zebu serve`.
 #[derive(clap::Args, Debug)]
-pub struct Args {
+pub struct ServeArgs {
     /// The configuration file, in the format of Apache's zoo.cfg, or the directory that contains zoo.cfg.
     pub config: PathBuf,
     /// Used by `zebu demo`: wait briefly for the lab to connect, and allow it to cut links between servers.
@@ -29,7 +29,7 @@ pub struct Args {
 }
 
 /// Runs the server until it is stopped. `log` is the log filter of the command line.
-pub fn run(args: Args, log: Option<&str>) -> ExitCode {
+pub fn run(args: ServeArgs, log: Option<&str>) -> ExitCode {
     run_with(log, args.in_demo, || {
         let review = ZooCfg::review(&args.config, &args.java)?;
         if let Ok(cfg) = &review.result {

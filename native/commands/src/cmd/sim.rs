@@ -23,7 +23,7 @@ use zebu_core::sim::sweep::{SeedOutcome, Sweep, SweepOptions};
 
 /// Simulate ensembles under random faults and check the protocol's invariants after every event.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct SimArgs {
     /// Number of simulations to run, each with its own seed.
     #[arg(long, value_name = "N", default_value_t = 1000)]
     seeds: u64,
@@ -79,7 +79,7 @@ pub struct Args {
     no_reduce: bool,
 }
 
-impl Args {
+impl SimArgs {
     /// The sweep that a seed belongs to.
     fn sweep_of(&self, seed: u64, usual: &Sweep) -> Sweep {
         let is_plain =
@@ -186,7 +186,7 @@ fn published_bug(name: &str) -> Result<PublishedBug, String> {
 type SeedResult = Result<SeedOutcome, String>;
 
 /// Runs the seeds. The exit code is 1 if a rule was broken.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: SimArgs) -> ExitCode {
     if let (Some(bug), Some(_)) = (args.bug, args.exhaustive) {
         return exhaustive::run_with_bug(bug, args.save.is_some());
     }
@@ -229,7 +229,7 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 /// Prints the digests in the order of the seeds.
-fn log_digests(sweep: &Sweep, args: &Args) -> ExitCode {
+fn log_digests(sweep: &Sweep, args: &SimArgs) -> ExitCode {
     let threads = std::thread::available_parallelism().map_or(1, usize::from) as u64;
     let each = args.seeds.div_ceil(threads);
     let part = |number: u64| {
@@ -249,7 +249,7 @@ fn log_digests(sweep: &Sweep, args: &Args) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn one(seed: u64, sweep: &Sweep, args: &Args) -> ExitCode {
+fn one(seed: u64, sweep: &Sweep, args: &SimArgs) -> ExitCode {
     let outcome = if args.trace {
         let mut out = std::io::BufWriter::new(std::io::stdout().lock());
         let shown = sweep.watch(seed, &mut |record| {
@@ -298,7 +298,7 @@ struct Totals {
     failed: Mutex<BTreeMap<u64, SeedResult>>,
 }
 
-fn many(sweep: &Sweep, args: &Args) -> ExitCode {
+fn many(sweep: &Sweep, args: &SimArgs) -> ExitCode {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let totals = Totals::default();
     let bar = progress(args.seeds);
@@ -329,7 +329,7 @@ fn many(sweep: &Sweep, args: &Args) -> ExitCode {
     }
 }
 
-fn work(sweep: &Sweep, args: &Args, totals: &Totals) {
+fn work(sweep: &Sweep, args: &SimArgs, totals: &Totals) {
     while !totals.stop.load(Ordering::Relaxed) {
         let number = totals.next.fetch_add(1, Ordering::Relaxed);
         if number >= args.seeds {
@@ -422,7 +422,7 @@ fn failure_point(seed: u64, sweep: &Sweep) -> Option<FailurePoint> {
 }
 
 /// Prints which rule a seed broke, its link to the lab, its reduced run, and the command that reproduces it.
-fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
+fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &SimArgs) {
     match outcome {
         Ok(SeedOutcome { violation: Some((rule, why)), .. }) => {
             say!("seed {seed} breaks a rule: {}", rule.text());

@@ -203,11 +203,11 @@ fn options_in(environment: &BTreeMap<String, String>, name: &str) -> Vec<(Origin
 
 /// The arguments that are still to be read.
 struct Arguments {
-    words: VecDeque<Word>,
+    words: VecDeque<JavaWord>,
     working_dir: PathBuf,
 }
 
-struct Word {
+struct JavaWord {
     origin: Origin,
     text: OsString,
     /// A file of arguments can't name another one.
@@ -218,7 +218,7 @@ impl Arguments {
     fn new(arguments: &[OsString], environment: &BTreeMap<String, String>, working_dir: &Path) -> Arguments {
         let first = options_in(environment, "JDK_JAVA_OPTIONS").into_iter().map(|(origin, text)| (origin, text.into()));
         let own = arguments.iter().map(|text| (Origin::CommandLine, text.clone()));
-        let words = first.chain(own).map(|(origin, text)| Word { origin, text, is_from_file: false }).collect();
+        let words = first.chain(own).map(|(origin, text)| JavaWord { origin, text, is_from_file: false }).collect();
         Arguments { words, working_dir: working_dir.into() }
     }
 
@@ -226,7 +226,7 @@ impl Arguments {
     /// read, as Java then runs nothing.
     fn next(&mut self) -> Option<(Origin, String)> {
         loop {
-            let Word { origin, text, is_from_file } = self.words.pop_front()?;
+            let JavaWord { origin, text, is_from_file } = self.words.pop_front()?;
             let text = text.to_string_lossy().into_owned();
             match text.strip_prefix('@') {
                 Some(file) if !is_from_file => self.insert_file(file, &origin)?,
@@ -238,7 +238,7 @@ impl Arguments {
     fn insert_file(&mut self, file: &str, origin: &Origin) -> Option<()> {
         let text = config_file::read_text(&self.working_dir.join(file)).ok()?;
         for word in words::split(&text, Syntax::ArgumentFile).into_iter().rev() {
-            self.words.push_front(Word { origin: origin.clone(), text: word.into(), is_from_file: true });
+            self.words.push_front(JavaWord { origin: origin.clone(), text: word.into(), is_from_file: true });
         }
         Some(())
     }

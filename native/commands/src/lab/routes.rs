@@ -29,7 +29,7 @@ const POLL: Duration = Duration::from_secs(1);
 const MAX_COMMAND: usize = 4096;
 
 /// A command for the demo, and where to send the reason if it is refused.
-pub type Order = (LabCommand, oneshot::Sender<Result<(), String>>);
+pub type DemoOrder = (LabCommand, oneshot::Sender<Result<(), String>>);
 
 /// What the live mode shows.
 #[derive(Clone)]
@@ -42,12 +42,12 @@ pub enum Live {
     #[cfg(feature = "recording")]
     Recordings(std::sync::Arc<Recordings>),
     /// Running servers. Those of the demo take commands.
-    Servers { capture: watch::Receiver<Capture>, questions: Questions, orders: Option<mpsc::Sender<Order>> },
+    Servers { capture: watch::Receiver<Capture>, questions: Questions, orders: Option<mpsc::Sender<DemoOrder>> },
 }
 
 impl Live {
     /// Running servers.
-    pub fn of(servers: Servers, orders: Option<mpsc::Sender<Order>>) -> Live {
+    pub fn of(servers: Servers, orders: Option<mpsc::Sender<DemoOrder>>) -> Live {
         Live::Servers { capture: servers.collector().capture(), questions: Questions::new(servers), orders }
     }
 }
@@ -149,7 +149,7 @@ fn check_key(headers: &HeaderMap, key: Option<&str>) -> Result<(), &'static str>
 mod tests {
     use super::*;
     use crate::lab::collector::Collector;
-    use crate::lab::servers::{Access, Given};
+    use crate::lab::servers::{Given, LabAccess};
 
     #[test]
     fn only_the_lab_itself_is_served() {
@@ -174,7 +174,7 @@ mod tests {
     #[tokio::test]
     async fn other_machines_cannot_give_commands() {
         let (orders, mut given) = mpsc::channel(1);
-        let live = Live::of(Servers::watch(Given::default(), Access::of_demo(), Collector::start()), Some(orders));
+        let live = Live::of(Servers::watch(Given::default(), LabAccess::of_demo(), Collector::start()), Some(orders));
         let request = Request::post("/live/command").body("\"heal-all\"".into()).unwrap();
         assert_eq!(answer(live, false, request).await.unwrap_err().0, StatusCode::FORBIDDEN);
         assert!(given.try_recv().is_err());

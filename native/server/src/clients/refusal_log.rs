@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use zebu_live::hosts::{LATELY_MS, Refusal};
+use zebu_live::hosts::{LATELY_MS, RefusedConnections};
 
 pub use zebu_live::hosts::Reason;
 
@@ -146,7 +146,7 @@ impl RefusalLog {
     }
 
     /// The recent refusals of all hosts. Those that are not routine come first, and then the latest.
-    pub fn recent(&self, now_ms: i64) -> Vec<(IpAddr, Refusal)> {
+    pub fn recent(&self, now_ms: i64) -> Vec<(IpAddr, RefusedConnections)> {
         let mut all = Vec::new();
         for level in [Level::Warn, Level::Info] {
             // Connections need this lock, so the tallies are only copied under it.
@@ -155,7 +155,7 @@ impl RefusalLog {
                 let Tally { count, last_ms } = *tally;
                 let (_, remedy) = remedy(reason);
                 let is_routine = matches!(level, Level::Info);
-                all.push((host, Refusal { reason, is_routine, count, last_ms, remedy: remedy.into() }));
+                all.push((host, RefusedConnections { reason, is_routine, count, last_ms, remedy: remedy.into() }));
             }
         }
 

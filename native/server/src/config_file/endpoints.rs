@@ -5,7 +5,7 @@ use super::java::{self, JavaArgs, JavaSettings};
 use super::keys::Keys;
 use super::members::{self, ServerLine};
 use super::observation::{self, Admin};
-use super::settings::{self, State};
+use super::settings::{self, SettingState};
 use super::tls::{self, Store};
 use super::{membership, parse, properties, security, text};
 use crate::support::user_file::SizeLimit;
@@ -169,7 +169,7 @@ fn entries(file: &Path) -> Result<Vec<properties::Entry>, ConfigError> {
     });
 
     let all = settings::merge(file, lines, java.properties);
-    Ok(all.into_iter().filter(|setting| setting.state == State::Active).map(|setting| setting.entry).collect())
+    Ok(all.into_iter().filter(|setting| setting.state == SettingState::Active).map(|setting| setting.entry).collect())
 }
 
 /// A relative path starts at the server's working directory, which is unknown. It is often that of `zoo.cfg`.

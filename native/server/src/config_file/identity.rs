@@ -11,21 +11,21 @@ use zebu_protocol::config::{Ensemble, Member, MemberKind, Reconfig};
 use zebu_protocol::id::ServerId;
 
 /// This server and its ensemble.
-pub struct Identity {
+pub struct ServerIdentity {
     pub id: ServerId,
     pub standalone: bool,
     pub members: InitialMembers,
     pub reconfig: Reconfig,
 }
 
-impl Identity {
+impl ServerIdentity {
     pub fn read(
         file: &Path,
         keys: &mut Keys<'_>,
         data_dir: &Path,
         id_source: IdSource,
         remarks: &mut Vec<String>,
-    ) -> Result<Identity, ConfigError> {
+    ) -> Result<ServerIdentity, ConfigError> {
         let can_reconfigure = keys.flag("reconfigEnabled", false)?;
         let mut members = match membership::dynamic_file(file, keys)? {
             Some(members) => members,
@@ -48,7 +48,7 @@ impl Identity {
             (true, false) => Reconfig::Enabled { least: 1 },
         };
         check_peer_type(keys, &members.servers, id, remarks)?;
-        Ok(Identity { id, standalone, members, reconfig })
+        Ok(ServerIdentity { id, standalone, members, reconfig })
     }
 }
 

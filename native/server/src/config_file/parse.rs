@@ -1,7 +1,7 @@
 //! Turns the entries of a file into settings.
 
 use super::error::ConfigError;
-use super::identity::Identity;
+use super::identity::ServerIdentity;
 use super::keys::{Keys, MIN_INT, is_one_of, one_host, unsupported};
 use super::members::{self, IdSource, ServerLine};
 use super::membership::InitialMembers;
@@ -62,8 +62,8 @@ pub fn parse(
 
     let data_dir = data_dir(keys)?;
     let data_log_dir = data_log_dir(keys, &data_dir)?;
-    let Identity { id, standalone, members, reconfig } =
-        Identity::read(file, keys, &data_dir, id_source, &mut remarks)?;
+    let ServerIdentity { id, standalone, members, reconfig } =
+        ServerIdentity::read(file, keys, &data_dir, id_source, &mut remarks)?;
     let InitialMembers { servers, ensemble, proposed } = members;
 
     let secure_address = members::secure_entries(keys, servers.get(&id))?;

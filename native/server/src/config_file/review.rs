@@ -12,7 +12,7 @@ use super::mistakes;
 use super::origin::Origin;
 use super::properties::Entry;
 use super::protections;
-use super::settings::{self, Setting, State};
+use super::settings::{self, Setting, SettingState};
 use super::usage::Usage;
 use super::verdict::{JudgedSetting, SettingVerdict};
 use std::path::Path;
@@ -128,7 +128,7 @@ fn refuse(zoo_cfg: &Path, setting: &mut Setting, error: ConfigError) -> ConfigEr
         }
         other => other.to_string(),
     };
-    setting.state = State::Decided(SettingVerdict::Refused, reason.clone());
+    setting.state = SettingState::Decided(SettingVerdict::Refused, reason.clone());
     if setting.entry.is_in_file() {
         error
     } else {
@@ -147,14 +147,16 @@ struct Run<'a> {
 
 impl Run<'_> {
     fn entries(&self) -> Vec<Entry> {
-        let active = self.settings.iter().filter(|setting| setting.state == State::Active);
+        let active = self.settings.iter().filter(|setting| setting.state == SettingState::Active);
         active.map(|setting| &setting.entry).chain(&self.placeholders).cloned().collect()
     }
 
     /// The setting that an error is about, or that names the file which the error is about.
     fn culprit(&mut self, error: &ConfigError) -> Option<&mut Setting> {
         let zoo_cfg = self.file;
-        self.settings.iter_mut().find(|setting| setting.state == State::Active && is_about(zoo_cfg, error, setting))
+        self.settings
+            .iter_mut()
+            .find(|setting| setting.state == SettingState::Active && is_about(zoo_cfg, error, setting))
     }
 
     /// Records an error that belongs to no setting. Returns it, and whether the parser can get further.
@@ -172,7 +174,7 @@ impl Run<'_> {
             ConfigError::Missing { key, what, .. } => {
                 for setting in self.settings.iter().filter(|setting| mistakes::resembles(setting.key(), key)) {
                     what.push_str(&why_unused(setting));
-                    if matches!(setting.state, State::Decided(SettingVerdict::Refused, _)) {
+                    if matches!(setting.state, SettingState::Decided(SettingVerdict::Refused, _)) {
                         is_consequence = true;
                     }
                 }
@@ -205,25 +207,25 @@ impl Run<'_> {
     fn judge(&self, setting: &Setting, usage: &Usage, is_complete: bool) -> JudgedSetting {
         let known = usage.spelling(setting.key());
         let (verdict, reason) = match (&setting.state, known.as_deref()) {
-            (State::Decided(verdict, reason), _) => (*verdict, reason.clone()),
+            (SettingState::Decided(verdict, reason), _) => (*verdict, reason.clone()),
             (_, None) if usage.is_expanded(&setting.entry) => {
                 (SettingVerdict::Supported, "the JAAS configuration uses it".into())
             }
-            (State::Foreign, Some(known)) => {
+            (SettingState::Foreign, Some(known)) => {
                 let prefix = if apache_keys::has_no_prefix(known) { "" } else { "zookeeper." };
                 (SettingVerdict::Ignored, format!("the property must be named {prefix}{known}, as in Apache ZooKeeper"))
             }
-            (State::Foreign, None) => (SettingVerdict::Irrelevant, "it is not a property of ZooKeeper".into()),
-            (State::Uncertain(doubt), Some(known)) => {
+            (SettingState::Foreign, None) => (SettingVerdict::Irrelevant, "it is not a property of ZooKeeper".into()),
+            (SettingState::Uncertain(doubt), Some(known)) => {
                 (SettingVerdict::Refused, format!("{doubt}; use a literal value, or move {known} to zoo.cfg"))
             }
-            (State::Active, Some(known)) => match usage.note(setting.key()) {
+            (SettingState::Active, Some(known)) => match usage.note(setting.key()) {
                 Some(note) => (SettingVerdict::Adjusted, note),
                 None if known == setting.key() => judge_applied(setting),
                 None => self.judge_wrong_case(known, &setting.entry.value),
             },
-            (State::Active | State::Uncertain(_), None) if is_complete => judge_unread(setting, usage),
-            (State::Active | State::Uncertain(_), None) => {
+            (SettingState::Active | SettingState::Uncertain(_), None) if is_complete => judge_unread(setting, usage),
+            (SettingState::Active | SettingState::Uncertain(_), None) => {
                 (SettingVerdict::Unchecked, "this setting can't be checked yet; correct the errors first".into())
             }
         };
@@ -232,7 +234,7 @@ impl Run<'_> {
 
     /// The verdict for a setting whose key differs from `known` in its letter case.
     fn judge_wrong_case(&self, known: &str, value: &str) -> (SettingVerdict, String) {
-        if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) {
+        if self.settings.iter().any(|other| other.key() == known && other.state == SettingState::Active) {
             (SettingVerdict::Ignored, format!("keys are case-sensitive, and the correctly spelled {known} is set too"))
         } else if needs_exact_case(known) && !protections::is_asked_for(known, None, value) {
             (SettingVerdict::Ignored, format!("keys are case-sensitive; write {known}"))
@@ -268,7 +270,7 @@ fn is_about(zoo_cfg: &Path, error: &ConfigError, setting: &Setting) -> bool {
 /// For the error about a missing key: why this similar setting doesn't count.
 fn why_unused(setting: &Setting) -> String {
     let doubt = match &setting.state {
-        State::Uncertain(doubt) => doubt,
+        SettingState::Uncertain(doubt) => doubt,
         _ => "Zebu can't use that setting",
     };
     format!(" ({} has {}, but {doubt})", setting.origin, setting.written_key())

@@ -17,12 +17,12 @@ pub struct Setting {
     /// Where it was written.
     pub origin: Origin,
     /// Whether the parser gets it.
-    pub state: State,
+    pub state: SettingState,
 }
 
 /// Whether the parser gets a setting.
 #[derive(Debug, PartialEq, Eq)]
-pub enum State {
+pub enum SettingState {
     /// The parser gets the setting.
     Active,
     /// Withheld: Zebu can't be sure of the value, for this reason.
@@ -62,7 +62,7 @@ impl Setting {
 
     /// Whether it can take precedence over another setting with the same key.
     fn competes(&self) -> bool {
-        matches!(self.state, State::Active | State::Uncertain(_))
+        matches!(self.state, SettingState::Active | SettingState::Uncertain(_))
     }
 
     /// Its precedence over other settings with the same key. `property_keys` are the keys of the Java properties for
@@ -106,7 +106,8 @@ pub fn merge(file: &Path, entries: Vec<Entry>, properties: Vec<Property>) -> Vec
         if let Some(winner) = winners.get(setting.key())
             && winner.index != index
         {
-            setting.state = State::Decided(SettingVerdict::Overridden, format!("{} takes precedence", winner.origin));
+            setting.state =
+                SettingState::Decided(SettingVerdict::Overridden, format!("{} takes precedence", winner.origin));
         }
         // Container images copy this value from a variable, often with its quotes. No word contains a quote.
         if setting.key() == "4lw.commands.whitelist" {
@@ -131,7 +132,7 @@ fn winners(all: &[Setting]) -> BTreeMap<String, Winner> {
 }
 
 fn of_line(file: &Path, entry: Entry) -> Setting {
-    Setting { origin: Origin::File(file.into(), entry.line), entry, state: State::Active }
+    Setting { origin: Origin::File(file.into(), entry.line), entry, state: SettingState::Active }
 }
 
 fn of_property(property: Property, entries: &[Entry]) -> Setting {
@@ -142,11 +143,11 @@ fn of_property(property: Property, entries: &[Entry]) -> Setting {
 
 /// Whether the parser gets a Java property. A property that has no effect in Apache's server must have none in Zebu.
 /// Otherwise a server would change its behaviour when Zebu replaces Apache's.
-fn state_of_property(Property { name, value, doubt, .. }: &Property, entries: &[Entry]) -> State {
+fn state_of_property(Property { name, value, doubt, .. }: &Property, entries: &[Entry]) -> SettingState {
     let key = bare(name);
     // These are properties for Kerberos, and no members.
     if matches!(key, "server.realm" | "server.principal") {
-        return State::Foreign;
+        return SettingState::Foreign;
     }
     if is_file_only(key) {
         let verdict = if entries.iter().any(|entry| bare(&entry.key) == key) {
@@ -157,7 +158,7 @@ fn state_of_property(Property { name, value, doubt, .. }: &Property, entries: &[
         } else {
             SettingVerdict::Ignored
         };
-        return State::Decided(
+        return SettingState::Decided(
             verdict,
             format!("{key} is only read from zoo.cfg, as in Apache's server; set it there"),
         );
@@ -167,15 +168,17 @@ fn state_of_property(Property { name, value, doubt, .. }: &Property, entries: &[
     let needs_prefix = !has_no_prefix(key);
     let is_read_by_apache = has_prefix == needs_prefix || key == "fsync.warningthresholdms";
     if !is_read_by_apache {
-        return State::Foreign;
+        return SettingState::Foreign;
     }
 
     match doubt {
-        None => State::Active,
+        None => SettingState::Active,
         // An uncertain value is only ignored here. Without the property, the server uses both IPv4 and IPv6.
-        Some(doubt) if name.starts_with("java.net.preferIPv") => State::Decided(SettingVerdict::Ignored, doubt.clone()),
+        Some(doubt) if name.starts_with("java.net.preferIPv") => {
+            SettingState::Decided(SettingVerdict::Ignored, doubt.clone())
+        }
         // Without this one, digest logins count only in UTF-8.
-        Some(doubt) if name == "file.encoding" => State::Decided(SettingVerdict::Ignored, doubt.clone()),
-        Some(doubt) => State::Uncertain(doubt.clone()),
+        Some(doubt) if name == "file.encoding" => SettingState::Decided(SettingVerdict::Ignored, doubt.clone()),
+        Some(doubt) => SettingState::Uncertain(doubt.clone()),
     }
 }

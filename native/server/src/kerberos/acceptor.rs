@@ -1,7 +1,7 @@
 //! The side of RFC 4752 that checks a login.
 
 use super::environment;
-use super::gssapi::{Accepted, Context, Library};
+use super::gssapi::{AcceptedTicket, Context, Library};
 use super::key::{self, Key};
 use super::names::NameRules;
 use super::outcome::{KerberosError, LoginError, LoginStep};
@@ -63,7 +63,7 @@ impl Acceptor {
         Ok(self.accept(token)?.1)
     }
 
-    fn accept(&self, token: &[u8]) -> Result<(Accepted, String), LoginError> {
+    fn accept(&self, token: &[u8]) -> Result<(AcceptedTicket, String), LoginError> {
         if token.is_empty() {
             return Err(LoginError::NoTicket);
         }
@@ -83,14 +83,14 @@ impl Acceptor {
 enum Awaited {
     Ticket,
     /// An empty token, after the server has proved its own identity.
-    Acknowledgement(Caller),
-    SecurityLayer(Caller),
+    Acknowledgement(TicketHolder),
+    SecurityLayer(TicketHolder),
     /// The login has succeeded or failed. A connection has one attempt.
     Nothing,
 }
 
 /// Somebody who has shown a valid ticket.
-struct Caller {
+struct TicketHolder {
     context: Context,
     name: String,
 }
@@ -121,8 +121,8 @@ impl Exchange {
     }
 
     fn on_ticket(&mut self, ticket: &[u8]) -> Result<LoginStep, LoginError> {
-        let (Accepted { context, token: proof, .. }, name) = self.acceptor.accept(ticket)?;
-        let caller = Caller { context, name };
+        let (AcceptedTicket { context, token: proof, .. }, name) = self.acceptor.accept(ticket)?;
+        let caller = TicketHolder { context, name };
         if proof.is_empty() {
             return self.offer_layer(caller);
         }
@@ -131,14 +131,14 @@ impl Exchange {
         Ok(LoginStep::Challenge(proof))
     }
 
-    fn offer_layer(&mut self, mut caller: Caller) -> Result<LoginStep, LoginError> {
+    fn offer_layer(&mut self, mut caller: TicketHolder) -> Result<LoginStep, LoginError> {
         let offer = caller.context.wrap(&LAYER_MESSAGE)?;
         self.awaited = Awaited::SecurityLayer(caller);
         Ok(LoginStep::Challenge(offer))
     }
 }
 
-fn on_layer(mut caller: Caller, token: &[u8]) -> Result<LoginStep, LoginError> {
+fn on_layer(mut caller: TicketHolder, token: &[u8]) -> Result<LoginStep, LoginError> {
     // A buffer size and an authorization id follow. The caller chooses that id freely, so it is never used.
     match *caller.context.unwrap(token)? {
         [NO_SECURITY_LAYER, _, _, _, ..] => Ok(LoginStep::Authenticated(caller.name)),

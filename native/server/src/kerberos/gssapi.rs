@@ -101,7 +101,7 @@ struct StoreEntry {
 }
 
 #[repr(C)]
-struct Store {
+struct CredentialStore {
     count: u32,
     elements: *const StoreEntry,
 }
@@ -134,7 +134,7 @@ functions! {
     fn gss_display_name(minor: *mut u32, name: Handle, text: *mut Buffer, kind: *mut *const Oid) -> u32;
     fn gss_release_name(minor: *mut u32, name: *mut Handle) -> u32;
     fn gss_acquire_cred_from(
-        minor: *mut u32, name: Handle, lifetime: u32, mechanisms: *const OidSet, usage: c_int, store: *const Store,
+        minor: *mut u32, name: Handle, lifetime: u32, mechanisms: *const OidSet, usage: c_int, store: *const CredentialStore,
         credential: *mut Handle, actual_mechanisms: *mut *const OidSet, actual_lifetime: *mut u32,
     ) -> u32;
     fn gss_release_cred(minor: *mut u32, credential: *mut Handle) -> u32;
@@ -171,7 +171,7 @@ functions! {
 
 /// What a credential is for.
 #[derive(Clone, Copy)]
-pub enum Usage {
+pub enum CredentialUsage {
     Initiate = 1,
     Accept = 2,
 }
@@ -224,7 +224,7 @@ impl Library {
     pub fn credential(
         &'static self,
         name: Option<&Name>,
-        usage: Usage,
+        usage: CredentialUsage,
         places: &[(&CStr, &[u8])],
     ) -> Result<Credential, GssError> {
         let values = places.iter().map(|(_, value)| CString::new(*value)).collect::<Result<Vec<_>, _>>();
@@ -234,7 +234,7 @@ impl Library {
             entries.push(StoreEntry { key: key.as_ptr(), value: value.as_ptr() });
         }
 
-        let store = Store { count: entries.len() as u32, elements: entries.as_ptr() };
+        let store = CredentialStore { count: entries.len() as u32, elements: entries.as_ptr() };
         let store = if entries.is_empty() { null() } else { &raw const store };
         let mechanism = KERBEROS;
         let mechanisms = OidSet { count: 1, elements: &mechanism };
@@ -361,7 +361,7 @@ pub struct Initiated {
 }
 
 /// A valid ticket.
-pub struct Accepted {
+pub struct AcceptedTicket {
     pub context: Context,
     /// The caller's principal.
     pub principal: Bytes,
@@ -400,7 +400,7 @@ impl Credential {
     }
 
     /// Checks a caller's first token. This reads the keytab and writes the replay cache, but doesn't ask the KDC.
-    pub fn accept(&self, input: &[u8]) -> Result<Accepted, GssError> {
+    pub fn accept(&self, input: &[u8]) -> Result<AcceptedTicket, GssError> {
         let library = self.library;
         let mut context = Context { library, handle: null_mut() };
         let mut source = Name { library, handle: null_mut() };
@@ -421,7 +421,7 @@ impl Credential {
                 null_mut(),
             )
         })?;
-        Ok(Accepted { context, principal: source.text()?, token, is_anonymous: flags & ANONYMITY_FLAG != 0 })
+        Ok(AcceptedTicket { context, principal: source.text()?, token, is_anonymous: flags & ANONYMITY_FLAG != 0 })
     }
 }
 

@@ -4,7 +4,7 @@
 //! offer, so the caller asks for no further proof.
 
 use super::acceptor::{LAYER_MESSAGE, NO_SECURITY_LAYER};
-use super::gssapi::{Context, Credential, Initiated, Library, MemoryCache, Usage};
+use super::gssapi::{Context, Credential, CredentialUsage, Initiated, Library, MemoryCache};
 use super::key::Key;
 use super::outcome::{KerberosError, LoginError, TicketError};
 use crate::config_file::TicketSource;
@@ -79,7 +79,7 @@ impl User {
     fn cached(&self, principal: Option<&str>, cache: Option<&str>) -> Result<Credential, TicketError> {
         let name = principal.map(|text| self.library.principal(text)).transpose().map_err(TicketError::Cache)?;
         let place = cache.map(|cache| (c"ccache", cache.as_bytes()));
-        self.library.credential(name.as_ref(), Usage::Initiate, place.as_slice()).map_err(TicketError::Cache)
+        self.library.credential(name.as_ref(), CredentialUsage::Initiate, place.as_slice()).map_err(TicketError::Cache)
     }
 }
 

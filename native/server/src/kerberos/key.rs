@@ -1,7 +1,7 @@
 //! A principal with its key in a keytab.
 
 use super::environment;
-use super::gssapi::{Accepted, Credential, GssError, Library, MemoryCache, Usage};
+use super::gssapi::{AcceptedTicket, Credential, CredentialUsage, GssError, Library, MemoryCache};
 use super::outcome::{KerberosError, LoginError};
 use crate::config_file::KeytabLogin;
 use std::fs::File;
@@ -37,7 +37,7 @@ impl Key {
         }
 
         let name = library.principal(&principal);
-        match name.and_then(|name| library.credential(Some(&name), Usage::Accept, &places)) {
+        match name.and_then(|name| library.credential(Some(&name), CredentialUsage::Accept, &places)) {
             Ok(acceptor) => Ok(Key { library, principal, keytab: login.keytab.clone(), acceptor }),
             Err(why) => Err(KerberosError::Key { principal, keytab: login.keytab.clone(), why: why.to_string() }),
         }
@@ -48,7 +48,7 @@ impl Key {
     }
 
     /// Checks a caller's first token.
-    pub fn accept(&self, token: &[u8]) -> Result<Accepted, LoginError> {
+    pub fn accept(&self, token: &[u8]) -> Result<AcceptedTicket, LoginError> {
         // The library doesn't say so if it can't open the keytab.
         self.acceptor.accept(token).map_err(|why| match File::open(&self.keytab) {
             Ok(_) => LoginError::Rejected(why),
@@ -61,7 +61,7 @@ impl Key {
         let name = self.library.principal(&self.principal)?;
         let keytab = file_name("FILE:", &self.keytab);
         let places = [(c"client_keytab", &keytab[..]), (c"ccache", cache.name())];
-        self.library.credential(Some(&name), Usage::Initiate, &places)
+        self.library.credential(Some(&name), CredentialUsage::Initiate, &places)
     }
 }
 

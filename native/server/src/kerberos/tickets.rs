@@ -62,13 +62,13 @@ impl Ticket {
 
 /// What is known about the ticket for one principal. Both parts are `None` until the KDC has answered.
 #[derive(Default)]
-struct Slot {
+struct TicketSlot {
     ticket: Option<Arc<Ticket>>,
     /// Why the last request has failed.
     error: Option<TicketError>,
 }
 
-impl Slot {
+impl TicketSlot {
     fn is_awaited(&self) -> bool {
         self.ticket.is_none() && self.error.is_none()
     }
@@ -78,7 +78,7 @@ impl Slot {
     }
 }
 
-type Slots = BTreeMap<String, Slot>;
+type Slots = BTreeMap<String, TicketSlot>;
 
 /// For how many principals something is wrong with the ticket.
 #[derive(Clone, Copy, Debug)]
@@ -144,7 +144,7 @@ impl Tickets {
     /// The valid ticket for one of the kept principals.
     pub async fn get(&self, principal: &str) -> Result<Arc<Ticket>, TicketError> {
         let mut changes = self.slots.subscribe();
-        let answered = changes.wait_for(|slots| !slots.get(principal).is_some_and(Slot::is_awaited));
+        let answered = changes.wait_for(|slots| !slots.get(principal).is_some_and(TicketSlot::is_awaited));
         let Ok(Ok(slots)) = timeout(FIRST_TICKET_WAIT, answered).await else { return Err(TicketError::Silent) };
         let slot = slots.get(principal).ok_or_else(|| TicketError::NoMember(principal.into()))?;
         if let Some(ticket) = &slot.ticket
@@ -219,7 +219,7 @@ impl Renewer {
                     Some(_) => info!("got a Kerberos ticket for {principal} again"),
                     None => debug!("got a Kerberos ticket for {principal}, valid for {} s", lifetime.as_secs()),
                 }
-                self.update(&principal, |slot| *slot = Slot { ticket: Some(Arc::new(ticket)), error: None });
+                self.update(&principal, |slot| *slot = TicketSlot { ticket: Some(Arc::new(ticket)), error: None });
                 earliest.max(now + lifetime / 2)
             }
             Err(error) => {
@@ -234,7 +234,7 @@ impl Renewer {
     }
 
     /// The member may have been removed while the KDC was asked.
-    fn update(&self, principal: &str, change: impl FnOnce(&mut Slot)) {
+    fn update(&self, principal: &str, change: impl FnOnce(&mut TicketSlot)) {
         self.slots.send_modify(|slots| {
             if let Some(slot) = slots.get_mut(principal) {
                 change(slot);

@@ -21,12 +21,12 @@ pub struct ObserverStats {
     /// The last transaction sent to it; -1 if there was none.
     last_zxid: i64,
     #[serde(flatten)]
-    transport: Transport,
+    transport: QuorumStatistics,
 }
 
 /// The part of the statistics that only the quorum port knows.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub struct Transport {
+pub struct QuorumStatistics {
     pub remote_socket_address: Option<SocketAddr>,
     pub queued_packets: usize,
     /// In bytes.
@@ -42,7 +42,7 @@ impl ObserverStats {
             packets_sent: 0,
             requests: 0,
             last_zxid: -1,
-            transport: Transport::default(),
+            transport: QuorumStatistics::default(),
         }
     }
 }
@@ -88,7 +88,7 @@ impl Observers {
     }
 
     /// Updates what the quorum port knows about each connection.
-    pub fn refresh(&mut self, transport: impl Fn(ConnId) -> Option<Transport>) {
+    pub fn refresh(&mut self, transport: impl Fn(ConnId) -> Option<QuorumStatistics>) {
         for (conn, stats) in &mut self.0 {
             stats.transport = transport(*conn).unwrap_or_default();
         }

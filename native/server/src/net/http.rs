@@ -61,8 +61,8 @@ impl fmt::Display for Scheme {
 }
 
 /// A connection with or without TLS.
-pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+pub trait HttpStream: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> HttpStream for S {}
 
 impl Scheme {
     /// The scheme of the AdminServer.
@@ -73,7 +73,7 @@ impl Scheme {
     }
 
     /// Performs the TLS handshake, if there has to be one. `None` if the client only checked that the port is open.
-    pub async fn open(&self, stream: TcpStream) -> io::Result<Option<(Box<dyn Stream>, ClientSubject)>> {
+    pub async fn open(&self, stream: TcpStream) -> io::Result<Option<(Box<dyn HttpStream>, ClientSubject)>> {
         let Some(first) = first_byte(&stream).await? else { return Ok(None) };
         match (self, is_handshake(first)) {
             (Scheme::Http | Scheme::Both(_), false) => Ok(Some((Box::new(stream), ClientSubject(None)))),
@@ -145,7 +145,7 @@ impl HttpPort {
 
 /// A connection whose next bytes are an HTTP request.
 pub struct Accepted {
-    pub stream: Box<dyn Stream>,
+    pub stream: Box<dyn HttpStream>,
     pub subject: ClientSubject,
     pub remote: SocketAddr,
     pub place: Arc<Place>,

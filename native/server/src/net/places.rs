@@ -37,11 +37,11 @@ pub struct Places {
     most: usize,
     grace: Grace,
     /// The oldest comes first.
-    holders: Mutex<Vec<Arc<Holder>>>,
+    holders: Mutex<Vec<Arc<PlaceHolder>>>,
     freed: Notify,
 }
 
-struct Holder {
+struct PlaceHolder {
     address: IpAddr,
     since: Instant,
     activity: Mutex<Activity>,
@@ -79,14 +79,14 @@ impl Places {
         }
 
         let activity = Mutex::new(Activity::Waiting);
-        let holder = Arc::new(Holder { address, since: Instant::now(), activity, replaced: Notify::new() });
+        let holder = Arc::new(PlaceHolder { address, since: Instant::now(), activity, replaced: Notify::new() });
         holders.push(holder.clone());
         Some(Place { places: self.clone(), holder })
     }
 
     /// The connection to replace. It comes from the address that has the most connections, so that a flood only harms
     /// its own machine. `None` if all connections of that address are still too young.
-    fn next_to_leave(&self) -> Option<Arc<Holder>> {
+    fn next_to_leave(&self) -> Option<Arc<PlaceHolder>> {
         let holders = self.holders.lock();
         let mut transfers = 0;
         let mut candidates = Vec::new();
@@ -113,7 +113,7 @@ impl Places {
 /// The place of one connection. Dropping it frees the place.
 pub struct Place {
     places: Arc<Places>,
-    holder: Arc<Holder>,
+    holder: Arc<PlaceHolder>,
 }
 
 impl Place {

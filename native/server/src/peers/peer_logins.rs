@@ -11,13 +11,13 @@ use zebu_protocol::config::Secret;
 use zebu_protocol::id::ServerId;
 
 /// This server's own login.
-enum Login {
+enum OwnLogin {
     Password(SaslUser),
     Kerberos(QuorumInitiator),
 }
 
 /// What the logins of other servers are checked with.
-enum Verifier {
+enum LoginVerifier {
     Passwords(BTreeMap<String, Secret>),
     Kerberos(QuorumAcceptor),
 }
@@ -25,8 +25,8 @@ enum Verifier {
 /// Both directions of SASL between servers.
 pub struct PeerLogins {
     /// `None` without `quorum.auth.learnerRequireSasl`.
-    login: Option<Login>,
-    verifier: Verifier,
+    login: Option<OwnLogin>,
+    verifier: LoginVerifier,
     /// `quorum.auth.serverRequireSasl`.
     pub is_required: bool,
     /// The hosts in the lines of the members.
@@ -39,14 +39,14 @@ impl PeerLogins {
     /// # Errors
     /// The Kerberos library or a keytab can't be used.
     pub fn start(cfg: &QuorumSasl) -> Result<PeerLogins, KerberosError> {
-        let mut login = cfg.login.clone().map(Login::Password);
-        let mut verifier = Verifier::Passwords(cfg.users.clone());
+        let mut login = cfg.login.clone().map(OwnLogin::Password);
+        let mut verifier = LoginVerifier::Passwords(cfg.users.clone());
         if let Some(kerberos) = &cfg.kerberos {
             if let Some(server) = &kerberos.server {
-                verifier = Verifier::Kerberos(QuorumAcceptor::load(kerberos, server)?);
+                verifier = LoginVerifier::Kerberos(QuorumAcceptor::load(kerberos, server)?);
             }
             if let Some(learner) = &kerberos.learner {
-                login = Some(Login::Kerberos(QuorumInitiator::start(kerberos, learner)?));
+                login = Some(OwnLogin::Kerberos(QuorumInitiator::start(kerberos, learner)?));
             }
         }
         Ok(PeerLogins { login, verifier, is_required: cfg.required, hosts: Mutex::default() })
@@ -57,10 +57,10 @@ impl PeerLogins {
         *self.hosts.lock() = servers.iter().map(|(id, line)| (*id, line.host.clone())).collect();
 
         let hosts: Vec<String> = servers.values().map(|line| line.host.clone()).collect();
-        if let Verifier::Kerberos(acceptor) = &self.verifier {
+        if let LoginVerifier::Kerberos(acceptor) = &self.verifier {
             acceptor.follow(&hosts);
         }
-        if let Some(Login::Kerberos(initiator)) = &self.login {
+        if let Some(OwnLogin::Kerberos(initiator)) = &self.login {
             initiator.follow(&hosts);
         }
     }
@@ -68,8 +68,8 @@ impl PeerLogins {
     /// `None` unless this server logs in with Kerberos.
     pub fn ticket_problems(&self) -> Option<TicketProblems> {
         match self.login.as_ref()? {
-            Login::Password(_) => None,
-            Login::Kerberos(initiator) => Some(initiator.ticket_problems()),
+            OwnLogin::Password(_) => None,
+            OwnLogin::Kerberos(initiator) => Some(initiator.ticket_problems()),
         }
     }
 
@@ -80,8 +80,8 @@ impl PeerLogins {
     pub async fn log_in(&self, channel: &mut Channel, to: ServerId, host: &str) -> Result<(), SaslError> {
         match &self.login {
             None => Ok(()),
-            Some(Login::Password(user)) => quorum_sasl::log_in_with_password(channel, user).await,
-            Some(Login::Kerberos(initiator)) => {
+            Some(OwnLogin::Password(user)) => quorum_sasl::log_in_with_password(channel, user).await,
+            Some(OwnLogin::Kerberos(initiator)) => {
                 // A member's principal has the host of its line, even if it was reached at another address.
                 let listed = self.hosts.lock().get(&to).cloned();
                 quorum_sasl::log_in_with_kerberos(channel, initiator, listed.as_deref().unwrap_or(host)).await
@@ -95,8 +95,8 @@ impl PeerLogins {
     /// See [`SaslError`].
     pub async fn verify(&self, channel: &mut Channel) -> Result<(), SaslError> {
         let result = match &self.verifier {
-            Verifier::Passwords(users) => quorum_sasl::verify_password(channel, users).await,
-            Verifier::Kerberos(acceptor) => quorum_sasl::verify_ticket(channel, acceptor).await,
+            LoginVerifier::Passwords(users) => quorum_sasl::verify_password(channel, users).await,
+            LoginVerifier::Kerberos(acceptor) => quorum_sasl::verify_ticket(channel, acceptor).await,
         };
         if result.is_err() {
             // The peer may be gone. The first error is the one to report.

@@ -12,7 +12,7 @@ use std::io;
 use tokio::task::spawn_blocking;
 use tracing::debug;
 use zebu_client::client::SaslUser;
-use zebu_protocol::auth::digest_md5::{Client, Failure, NONCE_SIZE, Server, Service};
+use zebu_protocol::auth::digest_md5::{Client, Failure, LoginService, NONCE_SIZE, ServerExchange};
 use zebu_protocol::config::Secret;
 
 /// The first bytes of every packet.
@@ -75,7 +75,7 @@ pub enum SaslError {
 /// See [`SaslError`].
 pub async fn log_in_with_password(channel: &mut Channel, login: &SaslUser) -> Result<(), SaslError> {
     let cnonce = Base64::encode_string(&nonce()?);
-    let mut client = Client::new(login.user.clone(), login.password.clone(), cnonce).with_service(Service::Quorum);
+    let mut client = Client::new(login.user.clone(), login.password.clone(), cnonce).with_service(LoginService::Quorum);
     let mut token = Bytes::new();
     loop {
         send(channel, Status::InProgress, &token).await?;
@@ -148,7 +148,7 @@ pub async fn verify_password(channel: &mut Channel, users: &BTreeMap<String, Sec
         return Err(SaslError::Mechanism);
     }
 
-    let mut server = Server::new(&nonce()?).with_service(Service::Quorum);
+    let mut server = ServerExchange::new(&nonce()?).with_service(LoginService::Quorum);
     loop {
         let reply = server.respond(users, &token)?;
         if reply.user.is_some() {

@@ -25,7 +25,7 @@ use zebu_recording::{ReadError, Reader};
 
 /// Where a replay stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Until {
+pub enum ReplayEnd {
     /// At the end of the recording.
     End,
     /// After the input with this number. The first input of the replay has number 1.
@@ -49,7 +49,7 @@ pub enum Event<'a> {
 }
 
 /// The server of a replay.
-pub struct State {
+pub struct ReplayedServer {
     /// The server.
     pub server: Server<Unshared>,
     /// How far the replay has come.
@@ -60,7 +60,7 @@ pub struct State {
     is_in_batch: bool,
 }
 
-impl State {
+impl ReplayedServer {
     /// Whether this server can go on with a file that begins at `start`, without that file's checkpoint.
     fn continues_at(&self, start: Position) -> bool {
         let inputs = self.position.inputs;
@@ -71,7 +71,7 @@ impl State {
 
 /// What a replay has found.
 #[derive(Default)]
-pub struct Report {
+pub struct ReplayReport {
     /// The time of the first checkpoint.
     pub first: Option<Now>,
     /// The builds that wrote the files, each with its version and commit.
@@ -103,9 +103,9 @@ pub fn time(now: Now) -> String {
 /// There is no usable checkpoint.
 pub fn play(
     path: &Path,
-    until: Until,
+    until: ReplayEnd,
     observe: &mut dyn FnMut(u64, Now, Event<'_>),
-) -> Result<(State, Report), ReplayError> {
+) -> Result<(ReplayedServer, ReplayReport), ReplayError> {
     play_until_done(path, None, until, &Cell::new(false), observe)
 }
 
@@ -114,10 +114,10 @@ pub fn play(
 pub(super) fn play_until_done(
     path: &Path,
     from_ms: Option<i64>,
-    until: Until,
+    until: ReplayEnd,
     is_done: &Cell<bool>,
     observe: &mut dyn FnMut(u64, Now, Event<'_>),
-) -> Result<(State, Report), ReplayError> {
+) -> Result<(ReplayedServer, ReplayReport), ReplayError> {
     let paths = files_at(path)?;
     let first = from_ms.and_then(|from_ms| last_file_before(&paths, from_ms)).unwrap_or(0);
     // All are opened first, because a running server deletes the oldest.
@@ -129,7 +129,7 @@ pub(super) fn play_until_done(
         observe,
         path: PathBuf::new(),
         state: None,
-        report: Report::default(),
+        report: ReplayReport::default(),
         has_arrived: false,
     };
     for (file, path) in files {
@@ -177,13 +177,13 @@ fn begin_of(path: &Path) -> Option<Now> {
 }
 
 struct Player<'a> {
-    until: Until,
+    until: ReplayEnd,
     is_done: &'a Cell<bool>,
     observe: &'a mut dyn FnMut(u64, Now, Event<'_>),
     /// The current file.
     path: PathBuf,
-    state: Option<State>,
-    report: Report,
+    state: Option<ReplayedServer>,
+    report: ReplayReport,
     /// Whether the place to stop is reached.
     has_arrived: bool,
 }
@@ -282,12 +282,12 @@ impl Player<'_> {
         self.report.first.get_or_insert(position.now);
         (self.observe)(self.report.inputs, position.now, Event::Begin(&server, effects));
 
-        let is_past_zxid = matches!(self.until, Until::Zxid(zxid) if applied(&server) > zxid);
+        let is_past_zxid = matches!(self.until, ReplayEnd::Zxid(zxid) if applied(&server) > zxid);
         let is_past = is_past_zxid || self.is_too_late(position.now);
         if is_past {
             self.problem("the requested position is before this file's checkpoint; showing the checkpoint");
         }
-        self.state = Some(State { server, position, is_exact: true, is_in_batch: false });
+        self.state = Some(ReplayedServer { server, position, is_exact: true, is_in_batch: false });
         self.has_arrived = is_past || self.is_reached();
     }
 
@@ -390,9 +390,9 @@ impl Player<'_> {
             return true;
         }
         match self.until {
-            Until::Input(number) => self.report.inputs >= number,
-            Until::Zxid(zxid) => self.state.as_ref().is_some_and(|state| applied(&state.server) >= zxid),
-            Until::End | Until::Time(_) => false,
+            ReplayEnd::Input(number) => self.report.inputs >= number,
+            ReplayEnd::Zxid(zxid) => self.state.as_ref().is_some_and(|state| applied(&state.server) >= zxid),
+            ReplayEnd::End | ReplayEnd::Time(_) => false,
         }
     }
 
@@ -403,14 +403,14 @@ impl Player<'_> {
         }
         let Some(state) = &self.state else { return false };
         match self.until {
-            Until::End => false,
-            Until::Time(time) => state.position.now.wall_ms < time.as_millisecond(),
-            Until::Input(_) | Until::Zxid(_) => true,
+            ReplayEnd::End => false,
+            ReplayEnd::Time(time) => state.position.now.wall_ms < time.as_millisecond(),
+            ReplayEnd::Input(_) | ReplayEnd::Zxid(_) => true,
         }
     }
 
     fn is_too_late(&self, now: Now) -> bool {
-        matches!(self.until, Until::Time(time) if now.wall_ms > time.as_millisecond())
+        matches!(self.until, ReplayEnd::Time(time) if now.wall_ms > time.as_millisecond())
     }
 
     fn warn(&mut self, what: impl Display) {

@@ -26,7 +26,7 @@ pub enum Mode {
 
 /// What the writer has to do next.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Work {
+pub enum WriterWork {
     /// Write these entries. They are whole batches.
     Entries(Vec<u8>),
     /// Mark a gap.
@@ -90,17 +90,17 @@ impl Queue {
 /// The side of the writer.
 impl Queue {
     /// Waits for something to do.
-    pub fn take(&self) -> Work {
+    pub fn take(&self) -> WriterWork {
         let mut state = self.state.lock();
         loop {
             if !state.entries.is_empty() {
-                return Work::Entries(mem::take(&mut state.entries));
+                return WriterWork::Entries(mem::take(&mut state.entries));
             }
             if state.mode != Mode::Open {
-                return Work::Overflow;
+                return WriterWork::Overflow;
             }
             if state.is_closed {
-                return Work::Stop;
+                return WriterWork::Stop;
             }
             self.changed.wait(&mut state);
         }

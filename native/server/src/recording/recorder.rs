@@ -2,7 +2,7 @@
 
 use super::memory::require_room_for_copy;
 use super::queue::{MAX_QUEUED_BYTES, Mode, Queue};
-use super::writer::Writer;
+use super::writer::RecordingWriter;
 use crate::config_file::ZooCfg;
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -41,7 +41,7 @@ impl Recorder {
     pub fn start<R: ReadStore>(cfg: &ZooCfg, server: &Server<R>, now: Now, effects: &[Effect]) -> Option<Recorder> {
         let queue = Arc::new(Queue::default());
         let data_dirs = vec![cfg.data_dir.clone(), cfg.data_log_dir.clone()];
-        let writer = Writer { cfg: cfg.recording.clone()?, data_dirs, queue: queue.clone() };
+        let writer = RecordingWriter { cfg: cfg.recording.clone()?, data_dirs, queue: queue.clone() };
 
         let process = Process { server: cfg.id, started: now.mono };
         let position = Position { process, inputs: 0, now, digest: Digest::default() };

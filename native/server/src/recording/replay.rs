@@ -1,7 +1,7 @@
 //! Lets other commands follow the replay of a whole recording.
 
 pub use super::error::ReplayError;
-use super::player::{Event, Until, play_until_done};
+use super::player::{Event, ReplayEnd, play_until_done};
 use std::cell::Cell;
 use std::path::Path;
 use zebu_protocol::effect::Effect;
@@ -32,7 +32,7 @@ pub trait Watcher {
 /// Nothing can be replayed.
 pub fn watch(path: &Path, from_ms: Option<i64>, watcher: &mut dyn Watcher) -> Result<Vec<String>, ReplayError> {
     let is_done = Cell::new(false);
-    let (_, report) = play_until_done(path, from_ms, Until::End, &is_done, &mut |_, now, event| {
+    let (_, report) = play_until_done(path, from_ms, ReplayEnd::End, &is_done, &mut |_, now, event| {
         match event {
             Event::Begin(server, effects) => watcher.begin(server, now, effects),
             Event::Input(input) => watcher.input(now, input),

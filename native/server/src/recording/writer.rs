@@ -4,7 +4,7 @@ use super::error::RecordError;
 use super::file::RecordingFile;
 use super::folder::Folder;
 use super::memory::{MemoryCheck, require_room_for_copy};
-use super::queue::{Checkpoint, Queue, Work};
+use super::queue::{Checkpoint, Queue, WriterWork};
 use super::rotation::Rotation;
 use crate::config_file::RecordingCfg;
 use parking_lot::Mutex;
@@ -25,7 +25,7 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 
 /// What the thread needs.
-pub struct Writer {
+pub struct RecordingWriter {
     /// Where to write.
     pub cfg: RecordingCfg,
     /// The server's own directories, whose disks must not become full.
@@ -34,7 +34,7 @@ pub struct Writer {
     pub queue: Arc<Queue>,
 }
 
-impl Writer {
+impl RecordingWriter {
     /// Records until the server stops. `first` is its state after the start, if there was room for a copy.
     pub fn run(&self, mut first: Option<Checkpoint>, mut origin: Origin) {
         let mut pause = MIN_PAUSE;
@@ -92,12 +92,12 @@ impl Writer {
             loop {
                 memory.run()?;
                 match self.queue.take() {
-                    Work::Entries(entries) => file.append(&entries)?,
-                    Work::Overflow => {
+                    WriterWork::Entries(entries) => file.append(&entries)?,
+                    WriterWork::Overflow => {
                         file.append(&rmp_serde::to_vec(&Entry::Overflow)?)?;
                         return Err(RecordError::Overflow);
                     }
-                    Work::Stop => {
+                    WriterWork::Stop => {
                         // The current file has everything, so the server doesn't have to wait for a rotation.
                         self.queue.written();
                         return Ok(());

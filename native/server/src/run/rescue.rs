@@ -3,15 +3,15 @@
 use super::ServeError;
 use crate::config_file::ZooCfg;
 use crate::context::ServerContext;
-use crate::store::kept::from_memory::{self, Places};
+use crate::store::kept::from_memory::{self, BackupDirectories};
 use crate::store::live_snapshot::LiveSnapshot;
 use crate::store::manifest::keeper::ManifestKeeper;
 use std::sync::atomic::Ordering::Relaxed;
 use tracing::{error, warn};
 
 /// Where such a backup is written.
-pub(super) fn places(cfg: &ZooCfg) -> Places {
-    Places::new(&cfg.data_dir, &cfg.data_log_dir, Some(&cfg.file))
+pub(super) fn places(cfg: &ZooCfg) -> BackupDirectories {
+    BackupDirectories::new(&cfg.data_dir, &cfg.data_log_dir, Some(&cfg.file))
 }
 
 /// Saves the tree if files that the next start needs are gone. Fails if the data is on no disk afterwards.

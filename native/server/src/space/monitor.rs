@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 use tracing::debug;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::server::ReadStore as _;
-use zebu_protocol::space::{DataSize, Disk, Measurement, Plan, Planner, SnapshotAdvice};
+use zebu_protocol::space::{DataSize, Disk, Measurement, Planner, SnapshotAdvice, SpacePlan};
 use zebu_protocol::time;
 use zebu_protocol::tree::Tree;
 
@@ -222,7 +222,7 @@ impl Worker {
         self.publish(&before, taken + allowance);
     }
 
-    fn plan(&mut self, data: DataSize, resident: u64, is_serving: bool) -> Plan {
+    fn plan(&mut self, data: DataSize, resident: u64, is_serving: bool) -> SpacePlan {
         let disks: Vec<Disk> = self.disks.iter().map(|one| one.disk.clone()).collect();
         let measured = Measurement {
             disks: &disks,
@@ -311,7 +311,7 @@ impl Worker {
     }
 
     /// The lower of the paces that the disks and the memory ask for.
-    fn pace(&self, plan: &Plan, resident: u64, limit: u64) -> Option<NonZeroU64> {
+    fn pace(&self, plan: &SpacePlan, resident: u64, limit: u64) -> Option<NonZeroU64> {
         let rate = match (self.disk_pace(plan), memory_pace(resident, limit)) {
             (Some(of_disk), Some(of_memory)) => of_disk.min(of_memory),
             (Some(rate), None) | (None, Some(rate)) => rate,
@@ -320,7 +320,7 @@ impl Worker {
         NonZeroU64::new(rate.max(1).next_multiple_of(PACE_STEP_BYTES))
     }
 
-    fn disk_pace(&self, plan: &Plan) -> Option<u64> {
+    fn disk_pace(&self, plan: &SpacePlan) -> Option<u64> {
         // The size of the next snapshot is only assumed, and the disk may really be short. So clients get the slowest
         // pace.
         if self.sizes.is_assumed() {

@@ -28,11 +28,11 @@ type Resolver = fn(&str) -> io::Result<Vec<SocketAddr>>;
 
 pub(crate) struct HostNames {
     resolver: Resolver,
-    names: Mutex<BTreeMap<String, watch::Sender<Name>>>,
+    names: Mutex<BTreeMap<String, watch::Sender<ResolvedName>>>,
 }
 
 #[derive(Default)]
-struct Name {
+struct ResolvedName {
     /// The last answer.
     addresses: Vec<SocketAddr>,
     /// The addresses that an earlier run of the server has found. A restart often comes with new addresses, so these
@@ -57,11 +57,11 @@ impl HostNames {
 
         let (name, asked_at) = self.look_up(host)?;
         let mut changes = name.subscribe();
-        let has_ended = |name: &Name| name.asked_at != Some(asked_at);
+        let has_ended = |name: &ResolvedName| name.asked_at != Some(asked_at);
         let is_slow = timeout_at(asked_at + MAX_WAIT, changes.wait_for(has_ended)).await.is_err();
         if is_slow {
             // Without an earlier answer, there is nothing to use instead.
-            let has_answer = |name: &Name| has_ended(name) || !name.addresses.is_empty();
+            let has_answer = |name: &ResolvedName| has_ended(name) || !name.addresses.is_empty();
             changes.wait_for(has_answer).await.map_err(io::Error::other)?;
         }
 
@@ -100,12 +100,13 @@ impl HostNames {
     /// The names whose last answer had this address.
     #[cfg(feature = "tls")]
     pub(crate) fn names_of(&self, ip: IpAddr) -> Vec<String> {
-        let has_it = |name: &watch::Sender<Name>| name.borrow().addresses.iter().any(|address| address.ip() == ip);
+        let has_it =
+            |name: &watch::Sender<ResolvedName>| name.borrow().addresses.iter().any(|address| address.ip() == ip);
         self.names.lock().iter().filter(|(_, name)| has_it(name)).map(|(host, _)| host.clone()).collect()
     }
 
     /// Begins a lookup, unless one is under way. Also returns when it began.
-    fn look_up(&self, host: &str) -> io::Result<(watch::Sender<Name>, Instant)> {
+    fn look_up(&self, host: &str) -> io::Result<(watch::Sender<ResolvedName>, Instant)> {
         let mut names = self.names.lock();
         let has_room = names.len() < MAX_NAMES || names.contains_key(host);
         let name = if has_room { names.entry(host.into()).or_default().clone() } else { watch::Sender::default() };
@@ -130,7 +131,7 @@ impl HostNames {
     }
 }
 
-impl Name {
+impl ResolvedName {
     fn record(&mut self, answer: io::Result<Vec<SocketAddr>>) {
         self.asked_at = None;
         let earlier = std::mem::take(&mut self.earlier);
@@ -151,7 +152,7 @@ impl Name {
 }
 
 /// Waits for the answer of the resolver, and tells it to all who wait for it.
-fn resolve(resolver: Resolver, host: &str, name: &watch::Sender<Name>) {
+fn resolve(resolver: Resolver, host: &str, name: &watch::Sender<ResolvedName>) {
     let answer = resolver(host);
     if let Err(error) = &answer
         && let Some(earlier) = name.borrow().earlier.first()
@@ -178,7 +179,7 @@ mod tests {
             (Err(io::ErrorKind::NotFound.into()), vec![old]),
             (Err(io::Error::other("no name server")), vec![old]),
         ] {
-            let mut name = Name { earlier: vec![old], ..Name::default() };
+            let mut name = ResolvedName { earlier: vec![old], ..ResolvedName::default() };
             name.record(answer);
             assert_eq!(name.addresses, expected);
         }

@@ -3,7 +3,7 @@
 use super::client_cfg::{ClientTlsCfg, OwnServer};
 use super::error::TlsError;
 use super::issued::{CertifiedKey, Holder};
-use super::status::{Expiry, Problem, Usage};
+use super::status::{CertificateUsage, Expiry, Problem};
 use crate::config_file::{Store, TlsCfg};
 use bytes::BytesMut;
 use std::io;
@@ -28,7 +28,7 @@ pub fn record_per_packet(stream: TlsStream) -> TlsStream {
 pub enum Tls {}
 
 impl Tls {
-    pub fn new(_: &TlsCfg, _: Usage) -> Result<Tls, TlsError> {
+    pub fn new(_: &TlsCfg, _: CertificateUsage) -> Result<Tls, TlsError> {
         Err(TlsError::Disabled)
     }
 
@@ -36,7 +36,7 @@ impl Tls {
         match *self {}
     }
 
-    pub(super) fn check(_: &TlsCfg, _: Usage) -> Result<Vec<Problem>, TlsError> {
+    pub(super) fn check(_: &TlsCfg, _: CertificateUsage) -> Result<Vec<Problem>, TlsError> {
         Err(TlsError::Disabled)
     }
 
@@ -119,13 +119,13 @@ impl Authority {
 pub mod inspect {
     use crate::config_file::Store;
     use crate::tls::error::TlsError;
-    use crate::tls::issued::{CertifiedKey, Summary};
+    use crate::tls::issued::{CertificateSummary, CertifiedKey};
 
-    pub fn own_certificate(_: &Store) -> Result<Summary, TlsError> {
+    pub fn own_certificate(_: &Store) -> Result<CertificateSummary, TlsError> {
         Err(TlsError::Disabled)
     }
 
-    pub fn trusted_certificates(_: &Store) -> Result<Vec<Summary>, TlsError> {
+    pub fn trusted_certificates(_: &Store) -> Result<Vec<CertificateSummary>, TlsError> {
         Err(TlsError::Disabled)
     }
 

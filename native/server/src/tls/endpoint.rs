@@ -6,7 +6,7 @@ use super::host_check::HostCheck;
 use super::key_limit::LimitedSocket;
 use super::material::{Loader, Material};
 use super::provider::Builders;
-use super::status::{Expiry, Problem, Usage};
+use super::status::{CertificateUsage, Expiry, Problem};
 use super::subject;
 use super::trust::Verifier;
 use crate::config_file::{ClientAuth, TlsCfg};
@@ -45,14 +45,14 @@ impl Tls {
     ///
     /// # Errors
     /// See [`TlsError`].
-    pub fn new(cfg: &TlsCfg, usage: Usage) -> Result<Tls, TlsError> {
+    pub fn new(cfg: &TlsCfg, usage: CertificateUsage) -> Result<Tls, TlsError> {
         let builders = Builders::new(Some(cfg))?;
         let material = Loader { cfg: cfg.clone(), usage, builders: builders.clone() }.load_and_watch()?;
         Ok(Tls(Arc::new(Endpoint { cfg: cfg.clone(), builders, material })))
     }
 
     /// Reads the files, and finds out why handshakes would fail.
-    pub(super) fn check(cfg: &TlsCfg, usage: Usage) -> Result<Vec<Problem>, TlsError> {
+    pub(super) fn check(cfg: &TlsCfg, usage: CertificateUsage) -> Result<Vec<Problem>, TlsError> {
         let loader = Loader { cfg: cfg.clone(), usage, builders: Builders::new(Some(cfg))? };
         Ok(loader.problems(&loader.load()?))
     }

@@ -2,7 +2,7 @@
 
 use super::certificate::Certificate;
 use super::error::TlsError;
-use super::issued::{CertifiedKey, Summary};
+use super::issued::{CertificateSummary, CertifiedKey};
 use super::{store, subject};
 use crate::config_file::Store;
 use pkcs8::der::pem::{LineEnding, encode_string};
@@ -12,7 +12,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 ///
 /// # Errors
 /// The store can't be read, or has no certificate.
-pub fn own_certificate(key_store: &Store) -> Result<Summary, TlsError> {
+pub fn own_certificate(key_store: &Store) -> Result<CertificateSummary, TlsError> {
     match store::key_entry(key_store)?.chain.first() {
         Some(der) => summary(der, key_store),
         None => Err(TlsError::in_file(&key_store.file, "there is no certificate in this file")),
@@ -23,7 +23,7 @@ pub fn own_certificate(key_store: &Store) -> Result<Summary, TlsError> {
 ///
 /// # Errors
 /// The store can't be read, or has no certificate.
-pub fn trusted_certificates(trust_store: &Store) -> Result<Vec<Summary>, TlsError> {
+pub fn trusted_certificates(trust_store: &Store) -> Result<Vec<CertificateSummary>, TlsError> {
     store::certificates(trust_store)?.iter().map(|der| summary(der, trust_store)).collect()
 }
 
@@ -50,10 +50,10 @@ pub fn as_pem(certificate: &Store, key: &Store) -> Result<CertifiedKey, TlsError
     })
 }
 
-fn summary(der: &CertificateDer<'_>, store: &Store) -> Result<Summary, TlsError> {
+fn summary(der: &CertificateDer<'_>, store: &Store) -> Result<CertificateSummary, TlsError> {
     let invalid = |error| TlsError::in_file(&store.file, format!("a certificate is not valid ({error})"));
     let parsed = Certificate::parse(der).map_err(invalid)?;
-    Ok(Summary {
+    Ok(CertificateSummary {
         subject: subject::of(der).map_err(invalid)?,
         hosts: parsed.hosts.iter().map(ToString::to_string).collect(),
         expires: parsed.not_after,

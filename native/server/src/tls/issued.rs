@@ -26,7 +26,7 @@ impl CertifiedKey {
 
 /// What an operator wants to know about a certificate.
 #[derive(Debug)]
-pub struct Summary {
+pub struct CertificateSummary {
     /// In the format of RFC 2253, as in ACLs.
     pub subject: String,
     pub hosts: Vec<String>,

@@ -6,7 +6,7 @@ use super::explain::list_expired;
 use super::identity::Identity;
 use super::provider::Builders;
 use super::revocation::RevocationLists;
-use super::status::{Expiry, Problem, Severity, Usage};
+use super::status::{CertificateUsage, Expiry, Problem, Severity};
 use super::store;
 use super::trial::Trial;
 use super::trust::Trust;
@@ -48,7 +48,7 @@ impl Material {
 /// the certificate (see `trial.rs`).
 pub struct Loader {
     pub cfg: TlsCfg,
-    pub usage: Usage,
+    pub usage: CertificateUsage,
     pub builders: Builders,
 }
 
@@ -145,7 +145,7 @@ impl Loader {
     fn trial(&self, material: &Material) -> Option<Problem> {
         let trial = Trial { identity: &material.identity, builders: &self.builders };
         match (&self.usage, &material.trust) {
-            (Usage::Member { host }, Some(trust)) => trial.with_members(&self.cfg, trust, host),
+            (CertificateUsage::Member { host }, Some(trust)) => trial.with_members(&self.cfg, trust, host),
             _ => trial.with_strangers(Role::Server),
         }
     }

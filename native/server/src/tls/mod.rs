@@ -49,10 +49,10 @@ pub use client_cfg::{ClientTlsCfg, OwnServer};
 #[cfg(not(feature = "tls"))]
 pub use disabled::{Authority, ClientTls, Tls, TlsCodec, TlsStream, explain, inspect, record_per_packet};
 pub use error::TlsError;
-pub use issued::{CertifiedKey, Holder, Summary};
+pub use issued::{CertificateSummary, CertifiedKey, Holder};
 pub use ports::PortTls;
 pub use record::{first_byte, is_handshake, is_record};
-pub use status::{Expiry, Problem, Severity, Usage};
+pub use status::{CertificateUsage, Expiry, Problem, Severity};
 #[cfg(feature = "tls")]
 pub use {
     authority::Authority,

@@ -5,7 +5,7 @@ use super::disabled::Tls;
 #[cfg(feature = "tls")]
 use super::endpoint::Tls;
 use super::error::TlsError;
-use super::status::{Expiry, Problem, Usage};
+use super::status::{CertificateUsage, Expiry, Problem};
 use crate::config_file::{TlsCfg, ZooCfg};
 
 /// The TLS state of each port. A field is `None` if its port has no TLS.
@@ -38,7 +38,7 @@ impl PortTls {
     pub fn check_strictly(cfg: &ZooCfg) -> impl Iterator<Item = Result<Vec<Problem>, TlsError>> {
         let unused = if cfg.standalone { cfg.quorum_security.tls.as_ref() } else { None };
         // Its future name is unknown, and this one fits every certificate.
-        let as_member = unused.map(|tls| Tls::check(tls, Usage::Member { host: "0.0.0.0".into() }));
+        let as_member = unused.map(|tls| Tls::check(tls, CertificateUsage::Member { host: "0.0.0.0".into() }));
         PortTls::check(cfg).chain(as_member)
     }
 
@@ -51,15 +51,15 @@ impl PortTls {
 }
 
 /// The settings of the ports, in the order of the fields of [`PortTls`].
-fn settings(cfg: &ZooCfg) -> [Option<(&TlsCfg, Usage)>; 4] {
-    let client = cfg.secure.as_ref().map(|secure| (&secure.tls, Usage::Server));
+fn settings(cfg: &ZooCfg) -> [Option<(&TlsCfg, CertificateUsage)>; 4] {
+    let client = cfg.secure.as_ref().map(|secure| (&secure.tls, CertificateUsage::Server));
     let quorum = match (&cfg.quorum_security.tls, cfg.own_line()) {
-        (Some(tls), Some(own)) if !cfg.standalone => Some((tls, Usage::Member { host: own.host.clone() })),
+        (Some(tls), Some(own)) if !cfg.standalone => Some((tls, CertificateUsage::Member { host: own.host.clone() })),
         _ => None,
     };
-    let admin = cfg.admin_https.as_ref().map(|https| (&https.tls, Usage::Server));
+    let admin = cfg.admin_https.as_ref().map(|https| (&https.tls, CertificateUsage::Server));
     let metrics = match &cfg.metrics_https {
-        Some(https) if cfg.prometheus.is_some() => Some((&https.tls, Usage::Server)),
+        Some(https) if cfg.prometheus.is_some() => Some((&https.tls, CertificateUsage::Server)),
         _ => None,
     };
     [client, quorum, admin, metrics]

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 /// Who sees the certificate of a port.
-pub enum Usage {
+pub enum CertificateUsage {
     /// Clients, whose trust stores and TLS libraries are unknown.
     Server,
     /// The other members of the ensemble, which presumably have the same settings. They connect to this server as

@@ -4,7 +4,7 @@ use crate::action::Action;
 use serde::Deserialize;
 
 #[derive(Deserialize)]
-pub struct Request {
+pub struct EmbedRequest {
     zebu: String,
     #[serde(default)]
     to: u64,
@@ -12,7 +12,7 @@ pub struct Request {
 
 /// The action that a message of the surrounding page asks for; none if it is not for the lab.
 pub fn action(message: &str) -> Option<Action> {
-    let asked: Request = serde_json::from_str(message).ok()?;
+    let asked: EmbedRequest = serde_json::from_str(message).ok()?;
     Some(match asked.zebu.as_str() {
         "play" => Action::Play,
         "pause" => Action::Pause,

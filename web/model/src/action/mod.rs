@@ -13,7 +13,7 @@ pub use view::{Highlight, Parts, View};
 
 use crate::course::page::Page;
 use crate::history::run_until::Goal;
-use crate::live::lookups::Topic;
+use crate::live::lookups::LookupTopic;
 use crate::texts::Lang;
 use view_options::ViewAction;
 use zebu_core::config::{BrokenRule, MemberKind};
@@ -260,7 +260,7 @@ pub enum LiveAction {
     /// Make one write, to see whether it reaches the disks.
     Probe,
     /// The response to a question, or the error that the server sent.
-    Answered(Topic, Result<Vec<u8>, String>),
+    Answered(LookupTopic, Result<Vec<u8>, String>),
     /// Show only the hosts whose address has this text, or the session with this id.
     FindClient(String),
     /// Show more rows of the table of hosts.

@@ -1,11 +1,11 @@
 //! One attempt at the goal of a figure: the moves that are possible now, and the verdict on those that were made.
 
-use super::facts::{Answer, Claim, Client, Facts, Role, Server};
-use super::figure::{Figure, Offer, Topic};
+use super::facts::{Claim, Client, FigureFacts, RequestResult, Role, Server};
+use super::figure::{Figure, FigureTopic, MoveKind};
 use super::moves::{A, Move};
 use super::simulation::{MOMENT, Shot, Simulation, TIMEOUT};
-use super::turn::Turn;
-use super::verdict::{Progress, Sentence, Verdict};
+use super::turn::FigureTurn;
+use super::verdict::{FigureVerdict, Progress, Sentence};
 use crate::texts::Key;
 use std::time::Duration;
 use zebu_core::id::ServerId;
@@ -19,7 +19,7 @@ pub(super) struct Attempt {
     pub figure: &'static Figure,
     pub rule_holds: bool,
     pub simulation: Simulation,
-    pub verdict: Verdict,
+    pub verdict: FigureVerdict,
     pub last: Option<Move>,
     /// Whether something will change if time passes.
     can_wait: bool,
@@ -33,14 +33,15 @@ impl Attempt {
         let has_rule = rule_holds && figure.rule.is_some();
         let without_rule = if has_rule { Some(Box::new(Attempt::new(figure, false)?)) } else { None };
 
-        let verdict = Verdict { progress: Progress::Open, sentences: Vec::new(), hint: Sentence::new(figure.usage) };
+        let verdict =
+            FigureVerdict { progress: Progress::Open, sentences: Vec::new(), hint: Sentence::new(figure.usage) };
         let mut attempt =
             Attempt { figure, rule_holds, simulation, verdict, last: None, can_wait: false, without_rule };
         attempt.verdict = attempt.judge(attempt.facts(), attempt.simulation.history.len());
         Ok(attempt)
     }
 
-    pub fn facts(&self) -> &Facts {
+    pub fn facts(&self) -> &FigureFacts {
         &self.simulation.facts
     }
 
@@ -76,10 +77,10 @@ impl Attempt {
     }
 
     /// `known` is the length of the history before the last move.
-    fn judge(&self, before: &Facts, known: usize) -> Verdict {
+    fn judge(&self, before: &FigureFacts, known: usize) -> FigureVerdict {
         let allowed: Vec<Move> = self.moves().into_iter().filter(|step| self.allows(*step)).collect();
         let history = &self.simulation.history;
-        let turn = Turn {
+        let turn = FigureTurn {
             before,
             now: self.facts(),
             history,
@@ -97,13 +98,13 @@ impl Attempt {
             _ if self.has_rule_prevented_it() => (Progress::Prevented, Sentence::new(Key::FigureHintRuleOff)),
             progress => (progress, (self.figure.hint)(&turn).unwrap_or_else(|| self.hint_to_start_again())),
         };
-        Verdict { progress, sentences: self.figure.sentences(&turn), hint }
+        FigureVerdict { progress, sentences: self.figure.sentences(&turn), hint }
     }
 
     fn hint_after_goal(&self) -> Sentence {
         Sentence::new(match self.figure.topic {
             _ if !self.rule_holds => Key::FigureHintRuleOn,
-            Topic::Recovery => Key::FigureRecoveryHintOther,
+            FigureTopic::Recovery => Key::FigureRecoveryHintOther,
             _ => Key::FigureHintReadOn,
         })
     }
@@ -148,36 +149,40 @@ impl Attempt {
         self.figure.offers.iter().flat_map(|offer| self.moves_of(*offer)).collect()
     }
 
-    fn moves_of(&self, offer: Offer) -> Vec<Move> {
-        let Facts { servers, clients, .. } = self.facts();
+    fn moves_of(&self, offer: MoveKind) -> Vec<Move> {
+        let FigureFacts { servers, clients, .. } = self.facts();
         let each_server = |step: &dyn Fn(&Server) -> Move| servers.iter().map(step).collect();
 
         match offer {
-            Offer::Requests => clients.iter().map(|client| self.request_of(client)).collect(),
-            Offer::Cables => self.cables(),
-            Offer::Stops => {
+            MoveKind::Requests => clients.iter().map(|client| self.request_of(client)).collect(),
+            MoveKind::Cables => self.cables(),
+            MoveKind::Stops => {
                 each_server(&|own| if own.role == Role::Stopped { Move::Start(own.id) } else { Move::Stop(own.id) })
             }
-            Offer::Pauses => each_server(&|own| if own.is_paused { Move::Wake(own.id) } else { Move::Pause(own.id) }),
-            Offer::Sides => {
+            MoveKind::Pauses => {
+                each_server(&|own| if own.is_paused { Move::Wake(own.id) } else { Move::Pause(own.id) })
+            }
+            MoveKind::Sides => {
                 let has_client = |id: ServerId| self.figure.clients.iter().any(|(_, home)| *home == id);
                 self.facts().ids(&|server| !has_client(server.id)).into_iter().map(Move::Cross).collect()
             }
-            Offer::PowerFailure => vec![Move::PowerFailure],
-            Offer::Crashes => clients.iter().map(|client| Move::Crash(client.id)).collect(),
-            Offer::ClientPause if self.facts().client(A).is_some_and(|own| own.is_paused) => vec![Move::WakeClient(A)],
-            Offer::ClientPause => vec![Move::PauseClient(A)],
-            Offer::Wait => vec![Move::Wait],
+            MoveKind::PowerFailure => vec![Move::PowerFailure],
+            MoveKind::Crashes => clients.iter().map(|client| Move::Crash(client.id)).collect(),
+            MoveKind::ClientPause if self.facts().client(A).is_some_and(|own| own.is_paused) => {
+                vec![Move::WakeClient(A)]
+            }
+            MoveKind::ClientPause => vec![Move::PauseClient(A)],
+            MoveKind::Wait => vec![Move::Wait],
         }
     }
 
     fn request_of(&self, client: &Client) -> Move {
         match self.figure.topic {
             topic if topic.is_about_seat() => Move::Buy(client.id),
-            Topic::Watch if client.id == A => Move::Read(A),
-            Topic::Lock if matches!(client.claim, Claim::Holds(_)) => Move::Release(client.id),
-            Topic::Lock => Move::Lock(client.id),
-            Topic::Fencing => Move::Save(client.id),
+            FigureTopic::Watch if client.id == A => Move::Read(A),
+            FigureTopic::Lock if matches!(client.claim, Claim::Holds(_)) => Move::Release(client.id),
+            FigureTopic::Lock => Move::Lock(client.id),
+            FigureTopic::Fencing => Move::Save(client.id),
             _ => Move::Write(client.id),
         }
     }
@@ -205,9 +210,9 @@ impl Attempt {
         let claim = |id| facts.client(id).map(|client| client.claim);
 
         match step {
-            Move::Buy(client) => {
-                facts.last_request(client).is_none_or(|last| matches!(last.answer, Answer::Refused | Answer::Missing))
-            }
+            Move::Buy(client) => facts
+                .last_request(client)
+                .is_none_or(|last| matches!(last.answer, RequestResult::Refused | RequestResult::Missing)),
             Move::Write(client) => !facts.is_waiting(client) && !self.are_logs_full(),
             Move::Read(client) => !facts.is_waiting(client),
             Move::Lock(client) => is_active(client) && claim(client) == Some(Claim::Nothing),
@@ -216,7 +221,7 @@ impl Attempt {
             }
             Move::Crash(client) | Move::PauseClient(client) => is_active(client),
             // Standalone servers don't find together again.
-            Move::Repair(..) => self.figure.topic != Topic::Copies,
+            Move::Repair(..) => self.figure.topic != FigureTopic::Copies,
             Move::Wait => self.can_wait,
             Move::Stop(_)
             | Move::Start(_)

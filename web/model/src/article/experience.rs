@@ -1,6 +1,6 @@
 //! What a reader has seen in all attempts at one figure. It decides when a hint tells them to read on.
 
-use super::verdict::{Progress, Sentence, Verdict};
+use super::verdict::{FigureVerdict, Progress, Sentence};
 use crate::texts::Key;
 
 /// After so many prevented moves, a figure admits that its goal is impossible.
@@ -14,13 +14,13 @@ pub(super) struct Experience {
 }
 
 impl Experience {
-    pub fn note(&mut self, verdict: &Verdict) {
+    pub fn note(&mut self, verdict: &FigureVerdict) {
         self.preventions += usize::from(verdict.progress == Progress::Prevented);
         self.has_seen_harm |= verdict.hint.key == Key::FigureHintRuleOn;
         self.has_seen_rule |= verdict.hint.key == Key::FigureHintRuleOff;
     }
 
-    pub fn hint(&self, verdict: &Verdict) -> Sentence {
+    pub fn hint(&self, verdict: &FigureVerdict) -> Sentence {
         Sentence::new(match verdict.hint.key {
             Key::FigureHintRuleOn | Key::FigureHintRuleOff if self.has_seen_harm && self.has_seen_rule => {
                 Key::FigureHintBothWays

@@ -16,15 +16,15 @@ pub(super) const LOCK: &str = "/lock";
 pub(super) const FREE: &str = "free";
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Facts {
+pub(super) struct FigureFacts {
     pub servers: Vec<Server>,
     pub clients: Vec<Client>,
     /// The cut cables, each with the smaller id first.
     pub cuts: Vec<(ServerId, ServerId)>,
     /// What the clients have asked for, oldest first.
-    pub requests: Vec<Request>,
+    pub requests: Vec<ShownRequest>,
     /// One for each time that a leader was established.
-    pub leaderships: Vec<Leadership>,
+    pub leaderships: Vec<ShownLeader>,
     /// Whether a client watches the price.
     pub is_watched: bool,
     /// The client whose session owns the znode of the lock.
@@ -40,9 +40,9 @@ pub(super) struct Server {
     /// The last epoch that it has joined.
     pub epoch: Epoch,
     /// Its prices, or its states of the seat, oldest first. Those in its snapshot are included.
-    pub log: Vec<Entry>,
+    pub log: Vec<LogEntry>,
     /// What has left its log in this turn.
-    pub removed: Vec<Entry>,
+    pub removed: Vec<LogEntry>,
     snapshot: Zxid,
 }
 
@@ -56,7 +56,7 @@ pub(super) enum Role {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Entry {
+pub(super) struct LogEntry {
     pub zxid: Zxid,
     pub value: String,
     pub is_on_disk: bool,
@@ -64,11 +64,11 @@ pub(super) struct Entry {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Leadership {
+pub(super) struct ShownLeader {
     pub leader: ServerId,
     pub epoch: Epoch,
     /// The log with which it began.
-    pub log: Vec<Entry>,
+    pub log: Vec<LogEntry>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -96,7 +96,7 @@ pub(super) enum Claim {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Request {
+pub(super) struct ShownRequest {
     pub client: ClientId,
     pub line: String,
     /// What it writes. A read has the value of its answer.
@@ -104,11 +104,11 @@ pub(super) struct Request {
     pub is_read: bool,
     /// Once a log has had it.
     pub zxid: Option<Zxid>,
-    pub answer: Answer,
+    pub answer: RequestResult,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum RequestResult {
     Pending,
     Done,
     /// The seat is sold already.
@@ -148,15 +148,15 @@ impl Plan {
     }
 }
 
-impl Facts {
+impl FigureFacts {
     /// The facts of a later view of the same run.
-    pub fn after(&self, view: &WorldView) -> Facts {
+    pub fn after(&self, view: &WorldView) -> FigureFacts {
         let servers: Vec<Server> = view.servers.iter().map(|server| self.read_server(server)).collect();
         let znodes = || view.servers.iter().flat_map(|server| &server.tree);
         let owner = znodes().find(|znode| znode.path == LOCK).and_then(|znode| znode.owner);
         let cuts = view.links.iter().filter(|link| link.cut && link.from < link.to);
 
-        Facts {
+        FigureFacts {
             clients: view.clients.iter().map(|client| self.read_client(client, view)).collect(),
             cuts: cuts.map(|link| (link.from, link.to)).collect(),
             requests: self.requests.iter().map(|request| request.after(view, &servers)).collect(),
@@ -176,7 +176,7 @@ impl Facts {
                 // A restarted server doesn't know what is committed, but the reader has seen it.
                 let mut earlier = before.into_iter().flat_map(|before| &before.log);
                 let is_committed = cell.committed || earlier.any(|entry| entry.value == value && entry.is_committed);
-                log.push(Entry { zxid: cell.zxid, value: value.into(), is_on_disk: cell.synced, is_committed });
+                log.push(LogEntry { zxid: cell.zxid, value: value.into(), is_on_disk: cell.synced, is_committed });
             }
         }
 
@@ -187,20 +187,20 @@ impl Facts {
     }
 
     /// A view doesn't list them. A new snapshot has the entries of the leader that it came from.
-    fn entries_in_snapshot(&self, server: &ServerView) -> Vec<Entry> {
+    fn entries_in_snapshot(&self, server: &ServerView) -> Vec<LogEntry> {
         let is_new = self.server(server.id).is_some_and(|before| before.snapshot != server.snapshot);
         let source = server.leader.filter(|_| is_new).unwrap_or(server.id);
 
         let entries = self.server(source).into_iter().flat_map(|source| &source.log);
         let covered = entries.filter(|entry| entry.zxid <= server.snapshot);
-        covered.map(|entry| Entry { is_on_disk: true, is_committed: true, ..entry.clone() }).collect()
+        covered.map(|entry| LogEntry { is_on_disk: true, is_committed: true, ..entry.clone() }).collect()
     }
 
-    fn leaderships_with(&self, servers: &[Server]) -> Vec<Leadership> {
+    fn leaderships_with(&self, servers: &[Server]) -> Vec<ShownLeader> {
         let mut leaderships = self.leaderships.clone();
         for server in servers.iter().filter(|server| server.role == Role::Leader) {
             if self.server(server.id).is_none_or(|before| before.role != Role::Leader) {
-                leaderships.push(Leadership { leader: server.id, epoch: server.epoch, log: server.log.clone() });
+                leaderships.push(ShownLeader { leader: server.id, epoch: server.epoch, log: server.log.clone() });
             }
         }
         leaderships
@@ -248,7 +248,7 @@ impl Facts {
     }
 
     /// Whether a later leader has begun without this write. It can then never be in a leader's log again.
-    pub fn is_left_out(&self, write: &Request) -> bool {
+    pub fn is_left_out(&self, write: &ShownRequest) -> bool {
         let Some(zxid) = write.zxid else { return false };
         self.leaderships.iter().any(|later| later.epoch > zxid.epoch() && !later.has(&write.value))
     }
@@ -288,17 +288,17 @@ impl Facts {
         self.client(client)?.server
     }
 
-    pub fn last_request(&self, client: ClientId) -> Option<&Request> {
+    pub fn last_request(&self, client: ClientId) -> Option<&ShownRequest> {
         self.requests.iter().rfind(|request| request.client == client)
     }
 
     pub fn is_waiting(&self, client: ClientId) -> bool {
-        self.last_request(client).is_some_and(|request| request.answer == Answer::Pending)
+        self.last_request(client).is_some_and(|request| request.answer == RequestResult::Pending)
     }
 
     /// The writes whose clients were told that they are done.
-    pub fn confirmed(&self) -> impl Iterator<Item = &Request> {
-        self.requests.iter().filter(|request| !request.is_read && request.answer == Answer::Done)
+    pub fn confirmed(&self) -> impl Iterator<Item = &ShownRequest> {
+        self.requests.iter().filter(|request| !request.is_read && request.answer == RequestResult::Done)
     }
 }
 
@@ -313,7 +313,7 @@ impl Server {
     }
 }
 
-impl Leadership {
+impl ShownLeader {
     pub fn has(&self, value: &str) -> bool {
         self.log.iter().any(|entry| entry.value == value)
     }
@@ -341,27 +341,27 @@ impl Claim {
     }
 }
 
-impl Request {
-    fn after(&self, view: &WorldView, servers: &[Server]) -> Request {
+impl ShownRequest {
+    fn after(&self, view: &WorldView, servers: &[Server]) -> ShownRequest {
         let mut entries = servers.iter().flat_map(|server| &server.log);
         let entry = entries.find(|entry| !self.is_read && entry.value == self.value);
-        Request { zxid: self.zxid.or(entry.map(|entry| entry.zxid)), ..self.with_answer(view) }
+        ShownRequest { zxid: self.zxid.or(entry.map(|entry| entry.zxid)), ..self.with_answer(view) }
     }
 
-    fn with_answer(&self, view: &WorldView) -> Request {
+    fn with_answer(&self, view: &WorldView) -> ShownRequest {
         let client = view.clients.iter().find(|client| client.id == self.client);
         let last = client.and_then(|client| client.transcript.iter().rfind(|entry| entry.request().is_some()));
         let response = last.and_then(TranscriptEntry::response);
-        let Some(response) = response.filter(|_| self.answer == Answer::Pending) else { return self.clone() };
+        let Some(response) = response.filter(|_| self.answer == RequestResult::Pending) else { return self.clone() };
 
         let answer = match response.error() {
-            _ if matches!(response, ClientResponse::NotSent(_)) => Answer::Pending,
-            _ if !response.has_failed() => Answer::Done,
-            Some(ZkError::BadVersion) => Answer::Refused,
-            _ => Answer::Missing,
+            _ if matches!(response, ClientResponse::NotSent(_)) => RequestResult::Pending,
+            _ if !response.has_failed() => RequestResult::Done,
+            Some(ZkError::BadVersion) => RequestResult::Refused,
+            _ => RequestResult::Missing,
         };
         let value = response.data().map_or(self.value.clone(), |data| String::from_utf8_lossy(data).into());
-        Request { value, answer, ..self.clone() }
+        ShownRequest { value, answer, ..self.clone() }
     }
 }
 

@@ -1,7 +1,7 @@
 //! What makes a figure: its goal, its servers, the moves that it offers, and how it judges them.
 
 use super::moves::Move;
-use super::turn::Turn;
+use super::turn::FigureTurn;
 use super::verdict::{Progress, Sentence};
 use crate::texts::Key;
 use zebu_core::config::BrokenRule;
@@ -12,7 +12,7 @@ use zebu_core::sim::command::ClientId;
 const MAX_SENTENCES: usize = 2;
 
 /// One sentence, if all that it claims is true. That includes its cause, and the order of what it tells.
-pub(super) type Statement = fn(&Turn<'_>) -> Option<Sentence>;
+pub(super) type Statement = fn(&FigureTurn<'_>) -> Option<Sentence>;
 
 pub struct Figure {
     /// The end of its address.
@@ -21,20 +21,20 @@ pub struct Figure {
     /// Says what can be pressed.
     pub usage: Key,
     pub(super) rule: Option<Rule>,
-    pub(super) topic: Topic,
+    pub(super) topic: FigureTopic,
     /// The last one leads at first.
     pub(super) servers: u32,
     /// Each with its first server.
     pub(super) clients: &'static [(ClientId, ServerId)],
     /// What has happened before the reader begins.
     pub(super) preparation: &'static [Move],
-    pub(super) offers: &'static [Offer],
+    pub(super) offers: &'static [MoveKind],
     /// A figure with a rule doesn't say what is prevented. The same moves without the rule show that.
-    pub(super) progress: fn(&Turn<'_>) -> Progress,
+    pub(super) progress: fn(&FigureTurn<'_>) -> Progress,
     /// The caption has the first true statement of each list.
     pub(super) statements: &'static [&'static [Statement]],
     /// What brings the reader closer to the goal. `None` if they have to start again.
-    pub(super) hint: fn(&Turn<'_>) -> Option<Sentence>,
+    pub(super) hint: fn(&FigureTurn<'_>) -> Option<Sentence>,
     /// What "Show me" plays.
     pub(super) show: &'static [Cue],
 }
@@ -58,10 +58,10 @@ impl Figure {
 
     /// Whether a timeout ends only when the reader lets time pass.
     pub fn offers_to_wait(&self) -> bool {
-        self.offers.contains(&Offer::Wait)
+        self.offers.contains(&MoveKind::Wait)
     }
 
-    pub(super) fn sentences(&self, turn: &Turn<'_>) -> Vec<Sentence> {
+    pub(super) fn sentences(&self, turn: &FigureTurn<'_>) -> Vec<Sentence> {
         let first_true = |statements: &&[Statement]| statements.iter().find_map(|statement| statement(turn));
         self.statements.iter().filter_map(first_true).take(MAX_SENTENCES).collect()
     }
@@ -93,7 +93,7 @@ impl Rule {
 
 /// What the paragraph speaks of. The picture has nothing else.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Topic {
+pub(super) enum FigureTopic {
     Seat,
     /// The seat, on two servers that carry on alone when their cable is cut.
     Copies,
@@ -110,24 +110,24 @@ pub(super) enum Topic {
     Fencing,
 }
 
-impl Topic {
+impl FigureTopic {
     pub fn is_about_seat(self) -> bool {
-        matches!(self, Topic::Seat | Topic::Copies)
+        matches!(self, FigureTopic::Seat | FigureTopic::Copies)
     }
 
     pub fn is_about_lock(self) -> bool {
-        matches!(self, Topic::Lock | Topic::Fencing)
+        matches!(self, FigureTopic::Lock | FigureTopic::Fencing)
     }
 
     /// Whether one server stands for all, because only the data matters.
     pub fn is_about_znodes(self) -> bool {
-        self == Topic::Watch || self.is_about_lock()
+        self == FigureTopic::Watch || self.is_about_lock()
     }
 }
 
 /// A kind of move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Offer {
+pub(super) enum MoveKind {
     /// Each client makes the request of the topic.
     Requests,
     Cables,

@@ -1,8 +1,8 @@
 //! Shows a move that has been simulated already. Time passes slowly while a message travels, and quickly while nothing
 //! can be seen.
 
-use super::facts::Facts;
-use super::figure::Topic;
+use super::facts::FigureFacts;
+use super::figure::FigureTopic;
 use super::simulation::Shot;
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -32,13 +32,13 @@ const MAX_REST: f64 = 0.8;
 #[derive(Default)]
 pub(super) struct Film {
     /// The first one is shown.
-    scenes: VecDeque<Scene>,
+    scenes: VecDeque<FilmScene>,
     /// Seconds since it began.
     elapsed: f64,
 }
 
-pub(super) struct Scene {
-    pub facts: Rc<Facts>,
+pub(super) struct FilmScene {
+    pub facts: Rc<FigureFacts>,
     pub flights: Vec<Flight>,
     from: Instant,
     /// When the last of its messages arrives.
@@ -52,14 +52,14 @@ pub(super) struct Scene {
 
 impl Film {
     /// Each of the `shots` looks different from the one before.
-    pub fn new(shots: Vec<Shot>, topic: Topic, is_pointed_out: &dyn Fn(&Facts) -> bool) -> Film {
+    pub fn new(shots: Vec<Shot>, topic: FigureTopic, is_pointed_out: &dyn Fn(&FigureFacts) -> bool) -> Film {
         let ends: Vec<Option<Instant>> = (1..=shots.len()).map(|next| shots.get(next).map(|shot| shot.at)).collect();
-        let mut scenes: VecDeque<Scene> =
-            shots.into_iter().zip(ends).map(|(shot, end)| Scene::new(shot, end)).collect();
+        let mut scenes: VecDeque<FilmScene> =
+            shots.into_iter().zip(ends).map(|(shot, end)| FilmScene::new(shot, end)).collect();
         scenes.retain(|scene| scene.length() > 0.0);
 
         // There the caption names each step of a write.
-        if topic == Topic::Commit {
+        if topic == FigureTopic::Commit {
             scenes.iter_mut().for_each(|scene| scene.motion *= 2.0);
         }
 
@@ -85,7 +85,7 @@ impl Film {
     }
 
     /// `None` when the film is over.
-    pub fn scene(&self) -> Option<&Scene> {
+    pub fn scene(&self) -> Option<&FilmScene> {
         self.scenes.front()
     }
 
@@ -93,7 +93,7 @@ impl Film {
     pub fn advance(&mut self, seconds: f64) -> bool {
         let count = self.scenes.len();
         self.elapsed += seconds;
-        while let Some(length) = self.scene().map(Scene::length)
+        while let Some(length) = self.scene().map(FilmScene::length)
             && self.elapsed >= length
         {
             self.elapsed -= length;
@@ -115,9 +115,9 @@ impl Film {
     }
 }
 
-impl Scene {
+impl FilmScene {
     /// The last scene has no `end`, and lasts until its messages have arrived.
-    fn new(Shot { at, facts, flights }: Shot, end: Option<Instant>) -> Scene {
+    fn new(Shot { at, facts, flights }: Shot, end: Option<Instant>) -> FilmScene {
         let arrival = flights.iter().map(|flight| flight.due).fold(at, Instant::max);
         let end = end.unwrap_or(arrival);
         let until = arrival.min(end);
@@ -128,7 +128,7 @@ impl Scene {
             (false, true) => SHORT_HOLD,
             (false, false) => 0.0,
         };
-        Scene { facts, flights, from: at, until, motion: (until.0 - at.0) as f64 * SLOW_MOTION, hold, is_wait }
+        FilmScene { facts, flights, from: at, until, motion: (until.0 - at.0) as f64 * SLOW_MOTION, hold, is_wait }
     }
 
     fn length(&self) -> f64 {
@@ -137,7 +137,7 @@ impl Scene {
 }
 
 /// Lets these scenes together take so many seconds.
-fn stretch(scenes: &mut [&mut Scene], seconds: RangeInclusive<f64>) {
+fn stretch(scenes: &mut [&mut FilmScene], seconds: RangeInclusive<f64>) {
     let length: f64 = scenes.iter().map(|scene| scene.length()).sum();
     for scene in scenes {
         let factor = length.clamp(*seconds.start(), *seconds.end()) / length;

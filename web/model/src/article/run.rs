@@ -2,12 +2,12 @@
 
 use super::attempt::Attempt;
 use super::experience::Experience;
-use super::facts::{Facts, Server};
-use super::figure::{Cue, Figure, Topic};
+use super::facts::{FigureFacts, Server};
+use super::figure::{Cue, Figure, FigureTopic};
 use super::figures;
 use super::film::Film;
 use super::moves::{Handle, Move};
-use super::picture::{self, Button, FigurePicture, Subject};
+use super::picture::{self, Button, FigurePicture, PictureSubject};
 use super::simulation::Shot;
 use super::verdict::{Progress, Sentence};
 use crate::drawing::{Drawing, text};
@@ -37,10 +37,10 @@ pub struct FigureRun {
     progress_before: Progress,
     buttons_before: Vec<Button>,
     experience: Experience,
-    show: Option<Show>,
+    show: Option<CuedShow>,
 }
 
-struct Show {
+struct CuedShow {
     cues: &'static [Cue],
     /// Seconds until the first of them.
     pause: f64,
@@ -98,7 +98,7 @@ impl FigureRun {
     /// Like [`FigureRun::new`].
     pub fn show_me(&mut self) -> Result<(), CommandError> {
         self.start_again(true)?;
-        self.show = Some(Show { cues: self.attempt.figure.show, pause: LOOKING_TIME });
+        self.show = Some(CuedShow { cues: self.attempt.figure.show, pause: LOOKING_TIME });
         Ok(())
     }
 
@@ -143,7 +143,7 @@ impl FigureRun {
 
         if self.has_motion {
             let (topic, woken) = (self.attempt.figure.topic, self.woken.as_ref());
-            let is_pointed_out = |facts: &Facts| {
+            let is_pointed_out = |facts: &FigureFacts| {
                 let key = woken.and_then(|old| figures::remark(old, facts)).map(|remark| remark.key);
                 matches!(key, Some(Key::FigureEpochsTries | Key::FigureEpochsCalls))
             };
@@ -158,11 +158,11 @@ impl FigureRun {
     /// Leaves out the messages that the figure doesn't show, and then the shots that look like the one before.
     fn visible(&self, shots: Vec<Shot>) -> Vec<Shot> {
         let ids = |shot: &Shot| shot.flights.iter().map(|flight| flight.id).collect::<Vec<_>>();
-        let drawing = |facts: &Facts| picture::draw(&self.subject(facts, &[]), SOME_SIZE).drawing;
+        let drawing = |facts: &FigureFacts| picture::draw(&self.subject(facts, &[]), SOME_SIZE).drawing;
         let topic = self.attempt.figure.topic;
 
         let mut kept: Vec<Shot> = Vec::new();
-        let mut shown: Option<(Rc<Facts>, Drawing)> = None;
+        let mut shown: Option<(Rc<FigureFacts>, Drawing)> = None;
         for mut shot in shots {
             shot.flights.retain(|flight| picture::is_shown(topic, flight, &shot.facts, shot.at));
             let mut is_new = kept.last().is_none_or(|last| ids(last) != ids(&shot));
@@ -209,7 +209,7 @@ impl FigureRun {
         self.follow(*cue)?;
         if !cues.is_empty() {
             let pause = LOOKING_TIME + text::width(&self.attempt.verdict.text(&self.texts), READING_TIME);
-            self.show = Some(Show { cues, pause });
+            self.show = Some(CuedShow { cues, pause });
         }
         Ok(true)
     }
@@ -263,7 +263,7 @@ impl FigureRun {
         if self.film.is_waiting() && step != Move::Wait {
             return Some(Key::FigureDidWait);
         }
-        if !matches!(step, Move::Write(_)) || self.attempt.figure.topic != Topic::Commit {
+        if !matches!(step, Move::Write(_)) || self.attempt.figure.topic != FigureTopic::Commit {
             return None;
         }
 
@@ -307,11 +307,14 @@ impl FigureRun {
         let buttons = self.buttons();
         match self.film.scene() {
             Some(scene) => {
-                picture::draw(&Subject { flights: &scene.flights, ..self.subject(&scene.facts, &buttons) }, size)
+                picture::draw(&PictureSubject { flights: &scene.flights, ..self.subject(&scene.facts, &buttons) }, size)
             }
             None => {
                 let flights = self.attempt.simulation.unread_requests();
-                picture::draw(&Subject { flights: &flights, ..self.subject(self.attempt.facts(), &buttons) }, size)
+                picture::draw(
+                    &PictureSubject { flights: &flights, ..self.subject(self.attempt.facts(), &buttons) },
+                    size,
+                )
             }
         }
     }
@@ -321,8 +324,8 @@ impl FigureRun {
         picture::draw(&self.subject(self.attempt.facts(), &[]), size).drawing
     }
 
-    fn subject<'a>(&'a self, facts: &'a Facts, buttons: &'a [Button]) -> Subject<'a> {
-        Subject { figure: self.attempt.figure, facts, flights: &[], buttons, texts: &self.texts }
+    fn subject<'a>(&'a self, facts: &'a FigureFacts, buttons: &'a [Button]) -> PictureSubject<'a> {
+        PictureSubject { figure: self.attempt.figure, facts, flights: &[], buttons, texts: &self.texts }
     }
 
     /// The same moment in free mode.

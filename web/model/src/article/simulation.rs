@@ -1,7 +1,7 @@
 //! The simulated servers of a figure, and the commands that its moves stand for.
 
-use super::facts::{Answer, Claim, FREE, Facts, LOCK, PRICE, Request};
-use super::figure::{Figure, Rule, Topic};
+use super::facts::{Claim, FREE, FigureFacts, LOCK, PRICE, RequestResult, ShownRequest};
+use super::figure::{Figure, FigureTopic, Rule};
 use super::happening::Happening;
 use super::moves::{A, Move};
 use crate::route::Route;
@@ -42,7 +42,7 @@ const PAUSED_CLOCK_PERCENT: u32 = 10;
 #[derive(Clone)]
 pub(super) struct Shot {
     pub at: Instant,
-    pub facts: Rc<Facts>,
+    pub facts: Rc<FigureFacts>,
     pub flights: Vec<Flight>,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct Simulation {
     pub(super) world: AnyWorld,
     /// Each with the number of events before it.
     pub(super) commands: Vec<(u64, RunAction)>,
-    pub(super) facts: Rc<Facts>,
+    pub(super) facts: Rc<FigureFacts>,
     /// Oldest first.
     pub(super) history: Vec<Happening>,
     /// Those of the current move.
@@ -117,7 +117,7 @@ impl Simulation {
         }
         self.pass(MOMENT * 2);
 
-        if self.figure.topic == Topic::Disks {
+        if self.figure.topic == FigureTopic::Disks {
             self.give_each(&|server| Command::DiskDelay { server, millis: SLOW_DISK_MS })?;
         }
         self.look()
@@ -163,7 +163,7 @@ impl Simulation {
             Move::Start(server) => self.give(Command::Restart { server }),
             Move::Pause(server) => self.pause(server),
             Move::Wake(server) => self.wake(server),
-            Move::Cut(..) if self.figure.topic == Topic::Copies => self.carry_on_alone(),
+            Move::Cut(..) if self.figure.topic == FigureTopic::Copies => self.carry_on_alone(),
             Move::Cut(from, to) => self.give(Command::Cut { from, to, both: true }),
             Move::Repair(from, to) => self.give(Command::Heal { from, to, both: true }),
             Move::Cross(server) => self.cross(server),
@@ -190,7 +190,7 @@ impl Simulation {
         self.give(Command::Ask { client, line: line.clone(), via: None })?;
 
         let (is_read, value) = (value.is_none(), value.unwrap_or_default());
-        let request = Request { client, line, value, is_read, zxid: None, answer: Answer::Pending };
+        let request = ShownRequest { client, line, value, is_read, zxid: None, answer: RequestResult::Pending };
         Rc::make_mut(&mut self.facts).requests.push(request);
         Ok(())
     }
@@ -349,7 +349,7 @@ impl Simulation {
             let Some(server) = self.figure.home_of(client).filter(|_| !has_crashed) else { continue };
             self.give(Command::Connect { client, server })?;
 
-            if let Some(unsent) = self.facts.last_request(client).filter(|last| last.answer == Answer::Pending) {
+            if let Some(unsent) = self.facts.last_request(client).filter(|last| last.answer == RequestResult::Pending) {
                 self.give(Command::Ask { client, line: unsent.line.clone(), via: None })?;
             }
         }
@@ -377,7 +377,7 @@ impl Simulation {
 
 /// Servers notice a failure sooner than in free mode, so that a session outlasts several of them.
 fn setup(figure: &Figure) -> Setup {
-    let has_slow_disks = figure.topic == Topic::Disks;
+    let has_slow_disks = figure.topic == FigureTopic::Disks;
     let spec = WorldSpec {
         servers: figure.servers,
         start: StartMode::None,

@@ -1,15 +1,15 @@
 //! What a figure judges: one move, with all that has led to it.
 
-use super::facts::Facts;
+use super::facts::FigureFacts;
 use super::happening::Happening;
 use super::moves::Move;
 use super::verdict::Sentence;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 
-pub(super) struct Turn<'a> {
-    pub before: &'a Facts,
-    pub now: &'a Facts,
+pub(super) struct FigureTurn<'a> {
+    pub before: &'a FigureFacts,
+    pub now: &'a FigureFacts,
     /// All that has happened, oldest first, and the part of it that this move has caused.
     pub history: &'a [Happening],
     pub news: &'a [Happening],
@@ -20,7 +20,7 @@ pub(super) struct Turn<'a> {
     pub rule_holds: bool,
 }
 
-impl Turn<'_> {
+impl FigureTurn<'_> {
     pub fn has_new_leader(&self) -> bool {
         self.news.contains(&Happening::Established)
     }

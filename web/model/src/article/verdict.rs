@@ -20,7 +20,7 @@ impl Progress {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Verdict {
+pub(super) struct FigureVerdict {
     pub progress: Progress,
     /// There is at least one.
     pub sentences: Vec<Sentence>,
@@ -28,7 +28,7 @@ pub(super) struct Verdict {
     pub hint: Sentence,
 }
 
-impl Verdict {
+impl FigureVerdict {
     pub fn text(&self, texts: &Texts) -> String {
         let sentences: Vec<String> = self.sentences.iter().map(|sentence| sentence.text(texts)).collect();
         match texts.lang {

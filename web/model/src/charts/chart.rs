@@ -32,7 +32,7 @@ pub struct Series {
     /// Stays the same in each language.
     pub key: &'static str,
     pub name: String,
-    pub tone: Tone,
+    pub tone: ChartTone,
     /// In order of time. There may be gaps.
     pub columns: Vec<(Range<u64>, f64)>,
     /// Times that are shaded as bad.
@@ -49,7 +49,7 @@ pub struct Series {
 
 /// What a high value means.
 #[derive(Clone, Copy)]
-pub enum Tone {
+pub enum ChartTone {
     Good,
     Neutral,
     Bad,

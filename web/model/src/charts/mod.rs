@@ -3,4 +3,4 @@
 mod chart;
 pub mod run;
 
-pub use chart::{Chart, Series, TimeAxis, Tone, round_step};
+pub use chart::{Chart, ChartTone, Series, TimeAxis, round_step};

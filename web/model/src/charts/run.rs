@@ -1,6 +1,6 @@
 //! The chart of what the clients of a deployment have experienced.
 
-use super::chart::{Chart, Series, TimeAxis, Tone, round_step};
+use super::chart::{Chart, ChartTone, Series, TimeAxis, round_step};
 use crate::history::timeline::Timeline;
 use crate::texts::{Key, Texts};
 use std::ops::Range;
@@ -13,7 +13,7 @@ const SAMPLE_MS: u64 = Sample::LENGTH.as_millis() as u64;
 /// With so many connects in one sample, they get a series of their own.
 const MANY_CONNECTS: u64 = 25;
 
-type Field = fn(&Sample) -> u64;
+type SampleValue = fn(&Sample) -> u64;
 
 /// The chart of the whole branch, if the run has a deployment.
 pub fn chart(t: &Texts, timeline: &Timeline) -> Option<Chart> {
@@ -23,13 +23,13 @@ pub fn chart(t: &Texts, timeline: &Timeline) -> Option<Chart> {
 
     let mut series = vec![run.writes(), run.latency(), run.leader(), run.sessions()];
     if deployment.load.reads_per_second > 0 {
-        series.push(run.rate(("reads", Key::ChartReads), Tone::Good, |sample| sample.reads.into()));
+        series.push(run.rate(("reads", Key::ChartReads), ChartTone::Good, |sample| sample.reads.into()));
     }
     if highest(run.samples(), |sample| sample.lost_locks.into()) > 0 {
         series.push(run.locks());
     }
     if highest(run.samples(), |sample| sample.connects.into()) >= MANY_CONNECTS {
-        series.push(run.count(("connects", Key::ChartConnects), Tone::Neutral, |sample| sample.connects.into()));
+        series.push(run.count(("connects", Key::ChartConnects), ChartTone::Neutral, |sample| sample.connects.into()));
     }
 
     let axis = TimeAxis::new(0..run.end, run.now, &|time| t.fill(Key::TimeS, &[("n", &((time + 500) / 1000))]));
@@ -46,7 +46,7 @@ struct Run<'a> {
 impl Run<'_> {
     fn writes(&self) -> Series {
         let outages: Vec<_> = self.measurements.into_iter().flat_map(Measurements::outages).collect();
-        let mut series = self.rate(("writes", Key::ChartWrites), Tone::Good, |sample| sample.writes.into());
+        let mut series = self.rate(("writes", Key::ChartWrites), ChartTone::Good, |sample| sample.writes.into());
         series.alarms = outages.iter().map(milliseconds).collect();
         series.totals = [
             self.t.fill(Key::ChartWritesOutage, &[("time", &self.length(&outages))]),
@@ -84,7 +84,7 @@ impl Run<'_> {
         let value = |samples: &[Sample], _| Some(worst(samples)? as f64);
         Series {
             totals,
-            ..self.series(("latency", Key::ChartLatency), Tone::Neutral, &value, &|us| self.t.duration(us))
+            ..self.series(("latency", Key::ChartLatency), ChartTone::Neutral, &value, &|us| self.t.duration(us))
         }
     }
 
@@ -94,7 +94,7 @@ impl Run<'_> {
         Series {
             key: "leaderless",
             name: self.t.t(Key::ChartLeaderless),
-            tone: Tone::Bad,
+            tone: ChartTone::Bad,
             columns: times.iter().map(|time| (milliseconds(time), 1.0)).collect(),
             alarms: Vec::new(),
             current: since.map_or_else(|| "–".into(), |time| self.t.duration((self.now - time.start) * 1000)),
@@ -108,7 +108,8 @@ impl Run<'_> {
     }
 
     fn sessions(&self) -> Series {
-        let mut series = self.count(("expired", Key::ChartExpired), Tone::Bad, |sample| sample.expired_sessions.into());
+        let mut series =
+            self.count(("expired", Key::ChartExpired), ChartTone::Bad, |sample| sample.expired_sessions.into());
         series.totals[1] = match sum(self.samples(), |sample| sample.abandoned_sessions.into()) {
             0 => self.total(Key::ChartConnectsTotal, |sample| sample.connects.into()),
             abandoned => self.t.fill(Key::ChartAbandoned, &[("n", &abandoned)]),
@@ -117,7 +118,7 @@ impl Run<'_> {
     }
 
     fn locks(&self) -> Series {
-        let mut series = self.count(("locks", Key::ChartLocks), Tone::Bad, |sample| sample.lost_locks.into());
+        let mut series = self.count(("locks", Key::ChartLocks), ChartTone::Bad, |sample| sample.lost_locks.into());
         let overlap = highest(self.samples(), |sample| sample.worst_overlap_us);
         if overlap > 0 {
             series.totals[1] = self.t.fill(Key::ChartLocksOverlap, &[("time", &self.t.duration(overlap))]);
@@ -125,12 +126,12 @@ impl Run<'_> {
         series
     }
 
-    fn count(&self, name: (&'static str, Key), tone: Tone, field: Field) -> Series {
+    fn count(&self, name: (&'static str, Key), tone: ChartTone, field: SampleValue) -> Series {
         let series = self.series(name, tone, &|samples, _| Some(sum(samples, field) as f64), &|n| n.to_string());
         Series { totals: [self.total(Key::ChartTotal, field), String::new()], ..series }
     }
 
-    fn rate(&self, name: (&'static str, Key), tone: Tone, field: Field) -> Series {
+    fn rate(&self, name: (&'static str, Key), tone: ChartTone, field: SampleValue) -> Series {
         // The rate of a few milliseconds would be chance.
         let value = |samples: &[Sample], ms| (ms >= SAMPLE_MS).then(|| sum(samples, field) as f64 * 1000.0 / ms as f64);
         let series = self.series(name, tone, &value, &|n| self.t.fill(Key::ChartRate, &[("n", &n)]));
@@ -141,7 +142,7 @@ impl Run<'_> {
     fn series(
         &self,
         (key, name): (&'static str, Key),
-        tone: Tone,
+        tone: ChartTone,
         value: &dyn Fn(&[Sample], u64) -> Option<f64>,
         words: &dyn Fn(u64) -> String,
     ) -> Series {
@@ -175,7 +176,7 @@ impl Run<'_> {
         self.measurements.map_or(&[], Measurements::samples)
     }
 
-    fn total(&self, key: Key, field: Field) -> String {
+    fn total(&self, key: Key, field: SampleValue) -> String {
         self.t.fill(key, &[("n", &sum(self.samples(), field))])
     }
 
@@ -191,10 +192,10 @@ fn milliseconds((from, to): &(Instant, Instant)) -> Range<u64> {
     from.millis()..to.millis()
 }
 
-fn sum(samples: &[Sample], field: Field) -> u64 {
+fn sum(samples: &[Sample], field: SampleValue) -> u64 {
     samples.iter().map(field).sum()
 }
 
-fn highest(samples: &[Sample], field: Field) -> u64 {
+fn highest(samples: &[Sample], field: SampleValue) -> u64 {
     samples.iter().map(field).max().unwrap_or(0)
 }

@@ -10,7 +10,7 @@ const FIRST_SEED: u64 = 240;
 
 /// The lessons that have exercises.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Subject {
+pub enum ExerciseSubject {
     Write,
     Election,
     Recovery,
@@ -19,40 +19,41 @@ pub enum Subject {
 /// The same exercise for everyone who has its address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Exercise {
-    pub subject: Subject,
+    pub subject: ExerciseSubject,
     pub seed: u64,
     /// Counted from 0.
     pub round: usize,
 }
 
-impl Subject {
-    pub const ALL: [Subject; 3] = [Subject::Write, Subject::Election, Subject::Recovery];
+impl ExerciseSubject {
+    pub const ALL: [ExerciseSubject; 3] =
+        [ExerciseSubject::Write, ExerciseSubject::Election, ExerciseSubject::Recovery];
 
     /// The name of the lesson, which is also its name in an address.
     pub fn lesson(self) -> &'static str {
         match self {
-            Subject::Write => "one-write",
-            Subject::Election => "one-election",
-            Subject::Recovery => "one-recovery",
+            ExerciseSubject::Write => "one-write",
+            ExerciseSubject::Election => "one-election",
+            ExerciseSubject::Recovery => "one-recovery",
         }
     }
 
     /// The title of its exercises.
     pub fn title(self) -> Key {
         match self {
-            Subject::Write => Key::ExerciseWrite,
-            Subject::Election => Key::ExerciseElection,
-            Subject::Recovery => Key::ExerciseRecovery,
+            ExerciseSubject::Write => Key::ExerciseWrite,
+            ExerciseSubject::Election => Key::ExerciseElection,
+            ExerciseSubject::Recovery => Key::ExerciseRecovery,
         }
     }
 
-    pub fn of_lesson(name: &str) -> Option<Subject> {
-        Subject::ALL.into_iter().find(|subject| subject.lesson() == name)
+    pub fn of_lesson(name: &str) -> Option<ExerciseSubject> {
+        ExerciseSubject::ALL.into_iter().find(|subject| subject.lesson() == name)
     }
 }
 
 impl Exercise {
-    pub fn first(subject: Subject) -> Exercise {
+    pub fn first(subject: ExerciseSubject) -> Exercise {
         Exercise { subject, seed: FIRST_SEED, round: 0 }
     }
 

@@ -10,7 +10,7 @@ const LONG: f64 = 7.0;
 /// The class of a group that moves with a background of its own. Its texts stay even where they pass a long one.
 pub const ON_TOP: &str = "on-top";
 
-struct Placed {
+struct PlacedArea {
     area: Area,
     opacity: f64,
     is_long: bool,
@@ -45,14 +45,14 @@ pub(super) fn area_of(shape: &ShapeKind, origin: Point) -> Option<Area> {
 }
 
 /// Lists the texts in the order in which they are painted.
-fn collect(group: &Group, parent: Point, opacity: f64, texts: &mut Vec<Placed>) {
+fn collect(group: &Group, parent: Point, opacity: f64, texts: &mut Vec<PlacedArea>) {
     let origin = parent.moved(group.at.x, group.at.y);
     let opacity = opacity * group.opacity;
 
     for area in group.shapes.iter().filter_map(|shape| area_of(&shape.kind, origin)) {
-        let meets = |below: &Placed| !below.is_covered && below.area.meets(&area);
-        let yields = |below: &Placed| below.is_long && !group.has_class(ON_TOP);
-        let stays = |below: &Placed| below.opacity > opacity || (below.opacity == opacity && yields(below));
+        let meets = |below: &PlacedArea| !below.is_covered && below.area.meets(&area);
+        let yields = |below: &PlacedArea| below.is_long && !group.has_class(ON_TOP);
+        let stays = |below: &PlacedArea| below.opacity > opacity || (below.opacity == opacity && yields(below));
 
         let is_covered = texts.iter().any(|below| meets(below) && stays(below));
         if !is_covered {
@@ -60,7 +60,7 @@ fn collect(group: &Group, parent: Point, opacity: f64, texts: &mut Vec<Placed>) 
                 below.is_covered |= meets(below);
             }
         }
-        texts.push(Placed { area, opacity, is_long: area.width() > area.height() * LONG, is_covered });
+        texts.push(PlacedArea { area, opacity, is_long: area.width() > area.height() * LONG, is_covered });
     }
 
     for inner in &group.groups {
@@ -69,7 +69,7 @@ fn collect(group: &Group, parent: Point, opacity: f64, texts: &mut Vec<Placed>) 
 }
 
 /// A group that loses no text stays the same, so the page doesn't render it again.
-fn without(group: &Rc<Group>, texts: &mut std::slice::Iter<'_, Placed>) -> Rc<Group> {
+fn without(group: &Rc<Group>, texts: &mut std::slice::Iter<'_, PlacedArea>) -> Rc<Group> {
     let mut result = group.clone();
     for (index, shape) in group.shapes.iter().enumerate() {
         let is_text = matches!(&shape.kind, ShapeKind::Text { text, .. } if !text.is_empty());

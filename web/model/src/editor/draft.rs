@@ -24,12 +24,12 @@ pub struct Draft {
     /// The `"show"` of that moment, if a file had one.
     pub opening: Value,
     /// In the order of their ends, which are after `start`.
-    pub passages: Vec<Passage>,
+    pub passages: Vec<DraftPassage>,
 }
 
 /// The part of the recording since the previous passage, and what is said about it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Passage {
+pub struct DraftPassage {
     pub end: u64,
     pub caption: Text,
     pub view: String,
@@ -44,7 +44,7 @@ pub struct Passage {
 
 /// A text of the lesson, or of one of its passages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Field {
+pub enum DraftField {
     Title,
     About,
     Caption,
@@ -67,15 +67,15 @@ impl Draft {
         }
     }
 
-    pub fn text_mut(&mut self, field: Field, passage: Option<usize>) -> Option<&mut Text> {
+    pub fn text_mut(&mut self, field: DraftField, passage: Option<usize>) -> Option<&mut Text> {
         let passage = passage.and_then(|index| self.passages.get_mut(index));
         match field {
-            Field::Title => Some(&mut self.title),
-            Field::About => Some(&mut self.about),
-            Field::Caption => Some(&mut passage?.caption),
-            Field::Question => Some(&mut passage?.question.as_mut()?.question),
-            Field::Choice(index) => passage?.question.as_mut()?.choices.get_mut(index),
-            Field::Because => Some(&mut passage?.question.as_mut()?.because),
+            DraftField::Title => Some(&mut self.title),
+            DraftField::About => Some(&mut self.about),
+            DraftField::Caption => Some(&mut passage?.caption),
+            DraftField::Question => Some(&mut passage?.question.as_mut()?.question),
+            DraftField::Choice(index) => passage?.question.as_mut()?.choices.get_mut(index),
+            DraftField::Because => Some(&mut passage?.question.as_mut()?.because),
         }
     }
 
@@ -115,7 +115,7 @@ impl Draft {
     }
 }
 
-impl Passage {
+impl DraftPassage {
     /// The key of what it lacks.
     pub fn gap(&self) -> Option<Key> {
         match &self.question {

@@ -1,6 +1,6 @@
 //! What a teacher can do in the editor, and how it changes a draft.
 
-use super::draft::{Draft, Field, NO_ANSWER, Passage};
+use super::draft::{Draft, DraftField, DraftPassage, NO_ANSWER};
 use crate::action::Parts;
 use crate::lessons::storyboard::NamedView;
 use crate::state::RecordedRun;
@@ -36,7 +36,7 @@ pub enum Edit {
 #[derive(Clone, Debug, PartialEq)]
 pub enum DraftEdit {
     /// Sets a text in one language, or in both.
-    Type(Field, Option<Lang>, String),
+    Type(DraftField, Option<Lang>, String),
     ToggleLanguages,
     StartHere,
     AddPassage(NamedView),
@@ -79,7 +79,7 @@ impl DraftEdit {
         Ok(selected)
     }
 
-    fn apply_to_passage(self, passage: &mut Passage) {
+    fn apply_to_passage(self, passage: &mut DraftPassage) {
         match (self, &mut passage.question) {
             (DraftEdit::View(view), _) => passage.view = view.name().into(),
             (DraftEdit::Parts(parts), _) => passage.parts = parts,
@@ -113,6 +113,6 @@ fn add_passage(draft: &mut Draft, view: NamedView, end: u64) -> Result<usize, Ke
 
     let index = draft.ended_at(end);
     let parts = draft.passages[..index].last().map_or(Parts::ALL, |before| before.parts);
-    draft.passages.insert(index, Passage { end, parts, view: view.name().into(), ..Passage::default() });
+    draft.passages.insert(index, DraftPassage { end, parts, view: view.name().into(), ..DraftPassage::default() });
     Ok(index)
 }

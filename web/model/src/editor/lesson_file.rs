@@ -1,6 +1,6 @@
 //! Turns lessons into drafts, and drafts into scenario files and links.
 
-use super::draft::{Draft, Passage};
+use super::draft::{Draft, DraftPassage};
 use super::recording::Recording;
 use crate::action::Parts;
 use crate::lessons::storyboard::{Lesson, Show, written};
@@ -44,7 +44,7 @@ pub fn import(lesson: &Lesson) -> Result<Draft, ImportError> {
             let Show { view, parts, .. } = storyboard.passage(draft.passages.len() + 1).cloned().unwrap_or_default();
             let (view, highlight) = (view.name().into(), show["highlight"].clone());
             let (question, textbook) = (step.predict.clone(), step.textbook.clone());
-            draft.passages.push(Passage { end, caption, view, parts, highlight, question, textbook });
+            draft.passages.push(DraftPassage { end, caption, view, parts, highlight, question, textbook });
         } else if index == 0 {
             draft.opening = show;
         }

@@ -1,6 +1,6 @@
 //! The state of the editor, which it keeps in step with the run on the screen and with the storage.
 
-use super::draft::{Draft, Field, words};
+use super::draft::{Draft, DraftField, words};
 use super::edit::{DraftEdit, Edit};
 use super::lesson_file::{self, ImportError};
 use super::storage::{Drafts, Saved, Storage};
@@ -23,7 +23,7 @@ const MAX_UNDONE: usize = 100;
 const LOOK_AHEAD: u64 = 2000;
 
 #[derive(Debug, PartialEq)]
-pub enum Screen {
+pub enum EditorScreen {
     Drafts(Vec<(u32, Option<Draft>)>),
     Writing,
     /// Asks whether the draft may become this one.
@@ -38,7 +38,7 @@ pub enum Screen {
 pub struct Editor {
     drafts: Drafts,
     pub draft: Option<Draft>,
-    pub screen: Screen,
+    pub screen: EditorScreen,
     /// The passage whose form is open; without one, it is that of the title.
     pub selected: Option<usize>,
     /// The key of a message, and what its `{what}` stands for.
@@ -47,7 +47,7 @@ pub struct Editor {
     /// Earlier versions with their selections, oldest first.
     pub earlier: Vec<(Draft, Option<usize>)>,
     /// Keystrokes in one field are undone together.
-    typing: Option<Field>,
+    typing: Option<DraftField>,
 }
 
 impl Editor {
@@ -55,7 +55,7 @@ impl Editor {
     pub fn new(storage: Box<dyn Storage>, state: &mut State) -> Editor {
         let drafts = Drafts::new(storage);
         let mut editor = Editor {
-            screen: Screen::Drafts(drafts.list()),
+            screen: EditorScreen::Drafts(drafts.list()),
             drafts,
             draft: None,
             selected: None,
@@ -78,7 +78,7 @@ impl Editor {
         self.message = None;
 
         match edit {
-            Edit::ShowDrafts => self.screen = Screen::Drafts(self.drafts.list()),
+            Edit::ShowDrafts => self.screen = EditorScreen::Drafts(self.drafts.list()),
             Edit::Record(protocol, servers) => {
                 self.drafts.close();
                 self.open(Draft::new(free_setup(WorldSpec { servers, ..free_world(protocol) })), state);
@@ -113,11 +113,11 @@ impl Editor {
             }
             // These would put another run or page in the place of the draft.
             (Action::Route(_) | Action::Scenario(_) | Action::Leave | Action::Search(..) | Action::Classroom, _) => {}
-            (action, Screen::Preview) => return state.reduce(action),
-            (Action::Reset, Screen::Writing) => self.select(None, state),
-            (Action::Time(TimeAction::Undo), Screen::Writing) => self.undo(state),
-            (Action::NextWave, Screen::Writing) => self.skip_ahead(state),
-            (action, Screen::Writing) => {
+            (action, EditorScreen::Preview) => return state.reduce(action),
+            (Action::Reset, EditorScreen::Writing) => self.select(None, state),
+            (Action::Time(TimeAction::Undo), EditorScreen::Writing) => self.undo(state),
+            (Action::NextWave, EditorScreen::Writing) => self.skip_ahead(state),
+            (action, EditorScreen::Writing) => {
                 if matches!(action, Action::Play | Action::Step | Action::SeekPlace(_)) {
                     self.message = None;
                 }
@@ -133,7 +133,8 @@ impl Editor {
 
     /// The caption of the passage that ends at the moment on the screen.
     pub fn caption(&self, state: &State) -> Option<&str> {
-        let draft = self.draft.as_ref().filter(|_| self.screen != Screen::Preview && !state.player().is_playing())?;
+        let draft =
+            self.draft.as_ref().filter(|_| self.screen != EditorScreen::Preview && !state.player().is_playing())?;
         let passage = draft.passages.iter().find(|passage| passage.end == state.timeline().moment())?;
         Some(words(&passage.caption, state.texts.lang)).filter(|caption| !caption.is_empty())
     }
@@ -185,7 +186,7 @@ impl Editor {
     }
 
     fn open(&mut self, draft: Draft, state: &mut State) {
-        (self.draft, self.screen, self.earlier) = (Some(draft), Screen::Writing, Vec::new());
+        (self.draft, self.screen, self.earlier) = (Some(draft), EditorScreen::Writing, Vec::new());
         self.save();
         self.load(state);
         self.select(None, state);
@@ -213,7 +214,7 @@ impl Editor {
         if self.saved == Saved::No {
             self.save();
         }
-        self.screen = Screen::Drafts(self.drafts.list());
+        self.screen = EditorScreen::Drafts(self.drafts.list());
     }
 
     fn save(&mut self) {
@@ -269,7 +270,7 @@ impl Editor {
         }
     }
 
-    fn commit(&mut self, draft: Draft, typing: Option<Field>) {
+    fn commit(&mut self, draft: Draft, typing: Option<DraftField>) {
         let before = self.draft.replace(draft).filter(|_| typing.is_none() || typing != self.typing);
         self.earlier.extend(before.map(|before| (before, self.selected)));
         if self.earlier.len() > MAX_UNDONE {
@@ -297,7 +298,7 @@ impl Editor {
         if removes || draft.passages.len() < old.passages.len() {
             self.load(state);
             state.reduce(Action::Seek(now));
-            self.screen = Screen::Replacing(Box::new(draft));
+            self.screen = EditorScreen::Replacing(Box::new(draft));
         } else {
             state.replace_recording(draft.recording.script(), draft.recording.end);
             self.message = None;
@@ -306,7 +307,7 @@ impl Editor {
     }
 
     fn replace(&mut self, state: &mut State) {
-        if let Screen::Replacing(draft) = std::mem::replace(&mut self.screen, Screen::Writing) {
+        if let EditorScreen::Replacing(draft) = std::mem::replace(&mut self.screen, EditorScreen::Writing) {
             let last = draft.passages.len().checked_sub(1);
             self.commit(*draft, None);
             self.selected = last;
@@ -332,12 +333,12 @@ impl Editor {
 
     fn preview(&mut self, state: &mut State) {
         if let Some((gap, passage)) = self.draft.as_ref().and_then(Draft::first_gap) {
-            (self.screen, self.selected, self.typing) = (Screen::Writing, passage, None);
+            (self.screen, self.selected, self.typing) = (EditorScreen::Writing, passage, None);
             return self.tell(gap);
         }
         if let Some(file) = self.file() {
             state.open_file_at_once(&file);
-            self.screen = Screen::Preview;
+            self.screen = EditorScreen::Preview;
         }
     }
 
@@ -345,11 +346,11 @@ impl Editor {
     fn share(&mut self) {
         let Some(file) = self.file() else { return };
         let is_finished = self.draft.as_ref().and_then(Draft::first_gap).is_none();
-        self.screen = Screen::Sharing { link: is_finished.then(|| lesson_file::link(&file)).flatten(), file };
+        self.screen = EditorScreen::Sharing { link: is_finished.then(|| lesson_file::link(&file)).flatten(), file };
     }
 
     fn close(&mut self, state: &mut State) {
-        if self.draft.is_some() && std::mem::replace(&mut self.screen, Screen::Writing) == Screen::Preview {
+        if self.draft.is_some() && std::mem::replace(&mut self.screen, EditorScreen::Writing) == EditorScreen::Preview {
             self.load(state);
             self.select(self.selected, state);
         }

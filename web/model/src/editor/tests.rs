@@ -1,7 +1,7 @@
-use super::draft::{Draft, Field, Passage};
+use super::draft::{Draft, DraftField, DraftPassage};
 use super::edit::{DraftEdit, Edit};
 use super::lesson_file::{export, import};
-use super::session::{Editor, Screen};
+use super::session::{Editor, EditorScreen};
 use super::storage::{Saved, Storage};
 use crate::action::{Action, TimeAction, View};
 use crate::history::run_until::Goal;
@@ -71,7 +71,7 @@ impl Tab {
     fn with_lesson(memory: &Rc<Memory>, protocol: Protocol) -> Tab {
         let mut tab = Tab::open(memory);
         tab.edit(Edit::Record(protocol, 3));
-        tab.write(Field::Title, "Mine");
+        tab.write(DraftField::Title, "Mine");
         tab.act(Action::Command(Command::Delay { from: ServerId(1), to: ServerId(2), millis: 5 }));
         tab.passage(150);
         tab.act(Action::Ask { client: ClientId(0), via: Some(ServerId(1)), line: "create /x 1".into() });
@@ -89,7 +89,7 @@ impl Tab {
         self.edit(Edit::Draft(change));
     }
 
-    fn write(&mut self, field: Field, text: &str) {
+    fn write(&mut self, field: DraftField, text: &str) {
         self.change(DraftEdit::Type(field, None, text.into()));
     }
 
@@ -100,7 +100,7 @@ impl Tab {
     fn passage(&mut self, moves: u64) {
         self.act(Action::Time(TimeAction::Until(Goal::Moves(moves))));
         self.change(DraftEdit::AddPassage(NamedView::Plain(View::Logs)));
-        self.write(Field::Caption, "看 <b>");
+        self.write(DraftField::Caption, "看 <b>");
     }
 
     fn draft(&self) -> Draft {
@@ -120,7 +120,7 @@ fn students_see_each_caption_with_the_picture_that_the_teacher_saw() {
     for (name, protocol) in PROTOCOLS {
         let mut tab = Tab::with_lesson(&Rc::default(), protocol);
         tab.edit(Edit::Share);
-        let Screen::Sharing { link: Some(link), .. } = &tab.editor.screen else { panic!("{name} has no link") };
+        let EditorScreen::Sharing { link: Some(link), .. } = &tab.editor.screen else { panic!("{name} has no link") };
 
         let mut student = State::new(Lang::Zh);
         student.reduce(Action::Route(link.clone()));
@@ -160,7 +160,7 @@ fn a_command_in_the_past_asks_first_and_can_be_undone() {
     for (answer, passages) in [(Edit::Close, before.passages.len()), (Edit::Replace, 1)] {
         tab.act(Action::Seek(before.passages[0].end));
         tab.act(Action::Command(Command::Kill { server: ServerId(1) }));
-        assert!(matches!(tab.editor.screen, Screen::Replacing(_)));
+        assert!(matches!(tab.editor.screen, EditorScreen::Replacing(_)));
         tab.edit(answer);
         assert_eq!(tab.draft().passages.len(), passages);
     }
@@ -182,12 +182,12 @@ fn a_question_that_lost_its_answer_gets_no_link_but_survives_in_a_file() {
     }
     assert_eq!(tab.draft().passages[2].question.as_ref().unwrap().answer, 1);
     tab.change(DraftEdit::DeleteChoice(1));
-    for field in [Field::Question, Field::Choice(0), Field::Choice(1)] {
+    for field in [DraftField::Question, DraftField::Choice(0), DraftField::Choice(1)] {
         tab.write(field, "words");
     }
 
     tab.edit(Edit::Share);
-    let Screen::Sharing { file, link: None } = &tab.editor.screen else { panic!("it has a link") };
+    let EditorScreen::Sharing { file, link: None } = &tab.editor.screen else { panic!("it has a link") };
     tab.edit(Edit::OpenFile(file.clone()));
     assert_eq!(tab.draft().first_gap(), Some((Key::EditorGapAnswer, Some(2))));
 }
@@ -200,19 +200,19 @@ fn no_draft_is_overwritten_by_another_tab_or_a_new_draft() {
     let mut second = Tab::open(&memory);
     assert_eq!(second.draft(), first.draft());
 
-    first.write(Field::Title, "First");
-    second.write(Field::Title, "Sec");
-    second.write(Field::Title, "Second");
+    first.write(DraftField::Title, "First");
+    second.write(DraftField::Title, "Sec");
+    second.write(DraftField::Title, "Second");
     assert_eq!(second.editor.saved, Saved::AsCopy);
 
     second.edit(Edit::Record(Protocol::RAFT, 3));
     second.edit(Edit::ShowDrafts);
-    let Screen::Drafts(drafts) = &second.editor.screen else { panic!("no list") };
+    let EditorScreen::Drafts(drafts) = &second.editor.screen else { panic!("no list") };
     let titles: Vec<_> = drafts.iter().map(|(_, draft)| Some(draft.as_ref()?.title.en.as_str())).collect();
     assert_eq!(titles, [Some(""), Some("Second"), Some("First"), None]);
 
     memory.is_full.set(true);
-    first.write(Field::Title, "Longer");
+    first.write(DraftField::Title, "Longer");
     assert_eq!(first.editor.saved, Saved::No);
 }
 
@@ -269,7 +269,12 @@ fn a_lesson_from_a_run_begins_after_the_preparation_and_tells_each_action() {
     state.arrive();
     let mut draft = editor.draft.unwrap();
     let caption = Text { en: "All of it.".into(), zh: String::new() };
-    draft.passages.push(Passage { end: draft.recording.end, caption, view: "servers".into(), ..Passage::default() });
+    draft.passages.push(DraftPassage {
+        end: draft.recording.end,
+        caption,
+        view: "servers".into(),
+        ..DraftPassage::default()
+    });
 
     state.open_file_at_once(&export(&draft).unwrap());
     assert!(state.playback.leader().unwrap().tree.iter().any(|znode| znode.path == "/price" && znode.data == "10"));

@@ -1,24 +1,24 @@
 //! All that can follow from a situation, in words.
 
-pub use super::runs::Outcome;
+pub use super::runs::RunOutcome;
 
-use super::situation::Situation;
+use super::situation::ExamSituation;
 use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
 use zebu_core::sim::initial_state::InitialServer;
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer {
-    pub situation: Situation,
+pub struct ExamAnswer {
+    pub situation: ExamSituation,
     /// One for each possible leader, or for each proposer and value.
-    pub outcomes: Vec<Outcome>,
+    pub outcomes: Vec<RunOutcome>,
     /// The further leaders or values that are possible if the servers that are down return first.
-    pub after_return: Vec<Outcome>,
+    pub after_return: Vec<RunOutcome>,
 }
 
 /// What the disks of Paxos's acceptors tell about the past.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Choice<'a> {
+pub(super) enum PaxosPast<'a> {
     /// A majority has accepted this proposal.
     Made(u32, &'a str),
     /// A majority may have accepted one proposal with this value, before some of them accepted a later one.
@@ -26,8 +26,8 @@ pub(super) enum Choice<'a> {
     Open,
 }
 
-impl Situation {
-    pub fn answer(self) -> Answer {
+impl ExamSituation {
+    pub fn answer(self) -> ExamAnswer {
         let outcomes = self.outcomes(&self.running);
 
         let all: Vec<ServerId> = self.state.servers().map(|(id, _)| id).collect();
@@ -37,7 +37,7 @@ impl Situation {
             None => !outcomes.iter().any(|known| known.is_like(later)),
         });
 
-        Answer { situation: self, outcomes, after_return }
+        ExamAnswer { situation: self, outcomes, after_return }
     }
 
     fn acceptors(&self) -> impl Iterator<Item = (ServerId, &InitialServer)> + Clone {
@@ -52,33 +52,33 @@ impl Situation {
         later + self.unknown.len() > self.acceptors().count() / 2
     }
 
-    pub(super) fn choice(&self) -> Choice<'_> {
+    pub(super) fn choice(&self) -> PaxosPast<'_> {
         let accepted = || self.acceptors().filter_map(|(_, disk)| disk.accepted.as_ref());
         let is_majority = |count: usize| count > self.acceptors().count() / 2;
 
         let chosen = accepted().find(|proposal| is_majority(accepted().filter(|other| other == proposal).count()));
         if let Some((number, value)) = chosen {
-            return Choice::Made(*number, value);
+            return PaxosPast::Made(*number, value);
         }
 
         // After a choice, every proposal has the chosen value.
-        let Some((_, latest)) = accepted().max() else { return Choice::Open };
+        let Some((_, latest)) = accepted().max() else { return PaxosPast::Open };
         let rival = accepted().filter(|(_, value)| value != latest).map(|(number, _)| *number).max();
         let later = accepted().filter(|(number, _)| Some(*number) > rival);
-        if is_majority(later.count()) { Choice::Possible(latest) } else { Choice::Open }
+        if is_majority(later.count()) { PaxosPast::Possible(latest) } else { PaxosPast::Open }
     }
 }
 
-impl Answer {
+impl ExamAnswer {
     /// The outcomes with the running servers, and then the others.
-    pub fn all_outcomes(&self) -> impl Iterator<Item = &Outcome> + Clone {
+    pub fn all_outcomes(&self) -> impl Iterator<Item = &RunOutcome> + Clone {
         self.outcomes.iter().chain(&self.after_return)
     }
 
     pub fn headline(&self, texts: &Texts) -> String {
         let winners: Vec<ServerId> = self.outcomes.iter().map(|outcome| outcome.winner).collect();
         let mut values: Vec<&str> = Vec::new();
-        for value in self.outcomes.iter().filter_map(Outcome::value) {
+        for value in self.outcomes.iter().filter_map(RunOutcome::value) {
             if !values.contains(&value) {
                 values.push(value);
             }
@@ -86,7 +86,7 @@ impl Answer {
 
         let is_certain = self.after_return.is_empty();
         match (self.situation.choice(), values.as_slice()) {
-            (Choice::Made(_, value), _) => texts.fill(Key::ExamAnswerChosen, &[("value", &value)]),
+            (PaxosPast::Made(_, value), _) => texts.fill(Key::ExamAnswerChosen, &[("value", &value)]),
             _ if winners.is_empty() => texts.t(Key::ExamAnswerNothing),
             (_, []) => capital(&texts.fill(Key::ExamAnswerLeaders, &[("servers", &texts.servers(&winners).trim())])),
             (_, [value]) if is_certain => texts.fill(Key::ExamAnswerValue, &[("value", value)]),
@@ -103,12 +103,12 @@ impl Answer {
         }
 
         Some(match self.situation.choice() {
-            Choice::Open if self.situation.may_hide_choice() => {
+            PaxosPast::Open if self.situation.may_hide_choice() => {
                 texts.fill(Key::ExamChoiceUnknown, &[("servers", &texts.servers(&self.situation.unknown))])
             }
-            Choice::Open => texts.t(Key::ExamChoiceOpen),
-            Choice::Possible(value) => texts.fill(Key::ExamChoicePossible, &[("value", &value)]),
-            Choice::Made(number, value) => {
+            PaxosPast::Open => texts.t(Key::ExamChoiceOpen),
+            PaxosPast::Possible(value) => texts.fill(Key::ExamChoicePossible, &[("value", &value)]),
+            PaxosPast::Made(number, value) => {
                 let made = texts.fill(Key::ExamChoiceMade, &[("n", &number), ("value", &value)]);
                 [made].into_iter().chain(self.late_acceptance(texts, number)).collect::<Vec<_>>().join(" ")
             }
@@ -126,7 +126,7 @@ impl Answer {
     }
 
     /// How an outcome comes about.
-    pub fn sentence(&self, texts: &Texts, outcome: &Outcome) -> String {
+    pub fn sentence(&self, texts: &Texts, outcome: &RunOutcome) -> String {
         let id = &outcome.winner;
         let has_all = outcome.present == self.situation.running || outcome.present.len() == self.servers();
         let servers = &texts.servers(&outcome.present);
@@ -143,7 +143,7 @@ impl Answer {
         }
     }
 
-    /// The condition of the outcomes in [`Answer::after_return`].
+    /// The condition of the outcomes in [`ExamAnswer::after_return`].
     pub fn if_they_return(&self, texts: &Texts) -> String {
         let down: Vec<ServerId> = self.down().collect();
         texts.fill(Key::ExamIfReturn, &[("servers", &texts.servers(&down)), ("n", &down.len())])

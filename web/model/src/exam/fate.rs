@@ -1,6 +1,6 @@
 //! Which entries are committed, which may still be lost, and under which condition.
 
-use super::answer::{Answer, Outcome};
+use super::answer::{ExamAnswer, RunOutcome};
 use crate::texts::{Key, Texts};
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
 use zebu_core::id::{ServerId, Zxid};
@@ -55,7 +55,7 @@ impl Fate {
     }
 }
 
-impl Answer {
+impl ExamAnswer {
     /// The words of a fate, with the reading on which a loss rests.
     pub fn fate_words(&self, texts: &Texts, fate: &Fate) -> (String, String) {
         if *fate == Fate::Lost && self.situation.may_lack_history() {
@@ -96,7 +96,7 @@ impl Answer {
     }
 
     fn open_fate(&self, logs: &Logs, entry: &Zxid) -> Fate {
-        let split = |outcomes: &[Outcome]| -> (Vec<ServerId>, Vec<ServerId>) {
+        let split = |outcomes: &[RunOutcome]| -> (Vec<ServerId>, Vec<ServerId>) {
             outcomes.iter().map(|outcome| outcome.winner).partition(|winner| logs[winner].contains(entry))
         };
         let (keep_now, lose_now) = split(&self.outcomes);

@@ -18,7 +18,7 @@ pub struct Form {
     pub protocol: Protocol,
     pub servers: u32,
     /// Also the texts of fields that this protocol or this number of servers hides.
-    pub typed: BTreeMap<(ServerId, Field), String>,
+    pub typed: BTreeMap<(ServerId, ExamField), String>,
     /// Those that have crashed, and stay down.
     pub stopped: BTreeSet<ServerId>,
     /// The answer, or else the mistakes, were asked for.
@@ -28,7 +28,7 @@ pub struct Form {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Field {
+pub enum ExamField {
     Disk(StateField),
     /// What a proposer wants to have chosen.
     Value,
@@ -39,27 +39,27 @@ pub enum Field {
 pub enum FormEdit {
     Protocol(Protocol),
     Servers(u32),
-    Type(ServerId, Field, String),
+    Type(ServerId, ExamField, String),
     ToggleStopped(ServerId),
     Example,
     Ask,
 }
 
-impl Field {
-    pub const ALL: [Field; 6] = [
-        Field::Disk(StateField::Log),
-        Field::Disk(StateField::Epoch),
-        Field::Disk(StateField::Promised),
-        Field::Disk(StateField::Accepted),
-        Field::Disk(StateField::Number),
-        Field::Value,
+impl ExamField {
+    pub const ALL: [ExamField; 6] = [
+        ExamField::Disk(StateField::Log),
+        ExamField::Disk(StateField::Epoch),
+        ExamField::Disk(StateField::Promised),
+        ExamField::Disk(StateField::Accepted),
+        ExamField::Disk(StateField::Number),
+        ExamField::Value,
     ];
 
     /// Its name in addresses and in the keys of texts.
     pub fn name(self) -> &'static str {
         match self {
-            Field::Disk(field) => field.name(),
-            Field::Value => "value",
+            ExamField::Disk(field) => field.name(),
+            ExamField::Value => "value",
         }
     }
 }
@@ -81,12 +81,16 @@ impl Form {
         if let Protocol::Paxos { proposers, .. } = self.protocol { Some(proposers) } else { None }
     }
 
-    pub fn fields(&self, server: ServerId) -> Vec<Field> {
+    pub fn fields(&self, server: ServerId) -> Vec<ExamField> {
         let own = StateField::of(self.protocol, server);
-        own.iter().copied().map(Field::Disk).chain(own.contains(&StateField::Number).then_some(Field::Value)).collect()
+        own.iter()
+            .copied()
+            .map(ExamField::Disk)
+            .chain(own.contains(&StateField::Number).then_some(ExamField::Value))
+            .collect()
     }
 
-    pub fn text(&self, server: ServerId, field: Field) -> &str {
+    pub fn text(&self, server: ServerId, field: ExamField) -> &str {
         self.typed.get(&(server, field)).map_or("", String::as_str)
     }
 
@@ -121,7 +125,8 @@ impl Form {
         self.stopped = stopped.map(ServerId).into_iter().collect();
 
         for (server, row) in self.ids().zip(rows) {
-            let keys: Vec<(ServerId, Field)> = self.fields(server).into_iter().map(|field| (server, field)).collect();
+            let keys: Vec<(ServerId, ExamField)> =
+                self.fields(server).into_iter().map(|field| (server, field)).collect();
             self.typed.extend(keys.into_iter().zip(row.iter().map(|text| (*text).to_owned())));
         }
     }
@@ -133,8 +138,8 @@ impl Form {
         let Some((before, now)) = before.zip(self.proposers()) else { return };
 
         let shift = i64::from(now) - i64::from(before);
-        let moved = |((server, field), text): ((ServerId, Field), String)| {
-            let is_of_acceptor = matches!(field, Field::Disk(StateField::Promised | StateField::Accepted));
+        let moved = |((server, field), text): ((ServerId, ExamField), String)| {
+            let is_of_acceptor = matches!(field, ExamField::Disk(StateField::Promised | StateField::Accepted));
             ((if is_of_acceptor { ServerId(server.0 + shift) } else { server }, field), text)
         };
         self.typed = std::mem::take(&mut self.typed).into_iter().map(moved).collect();

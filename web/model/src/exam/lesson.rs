@@ -1,8 +1,8 @@
 //! One outcome as a lesson: first the election or the first proposal, then the return of the others.
 
-use super::answer::Answer;
+use super::answer::ExamAnswer;
 use super::fate::ranges;
-use super::runs::{Outcome, TIME_LIMIT_MS, chosen_at, client_of};
+use super::runs::{RunOutcome, TIME_LIMIT_MS, chosen_at, client_of};
 use crate::texts::{Key, Lang, Texts};
 use crate::world::World;
 use serde_json::json;
@@ -12,9 +12,9 @@ use zebu_core::scenario::{ClientName, Condition, Player, Run, RunAction, RunStep
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::view::{DisplayState, WorldView};
 
-impl Answer {
+impl ExamAnswer {
     /// The scenario file that shows an outcome.
-    pub fn lesson(&self, outcome: &Outcome) -> String {
+    pub fn lesson(&self, outcome: &RunOutcome) -> String {
         let situation = &self.situation;
         let (opening, view) = if situation.is_paxos() { ("servers", "promises") } else { ("logs", "logs") };
 
@@ -50,14 +50,14 @@ impl Answer {
         zebu_scenario_file::write(&run.with_steps(steps).named("exam".into(), title, about)).to_string()
     }
 
-    fn until_result(&self, outcome: &Outcome) -> Vec<RunAction> {
+    fn until_result(&self, outcome: &RunOutcome) -> Vec<RunAction> {
         match self.situation.is_paxos() {
             true => self.proposal(outcome.winner),
             false => vec![until(Condition::Leader { epoch: None, server: Some(Selector::Server(outcome.winner)) })],
         }
     }
 
-    fn until_agreement(&self, outcome: &Outcome) -> Vec<RunAction> {
+    fn until_agreement(&self, outcome: &RunOutcome) -> Vec<RunAction> {
         let late = || self.situation.running.iter().copied().filter(|server| !outcome.present.contains(server));
         let starts = late().map(start);
 

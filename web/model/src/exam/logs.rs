@@ -1,6 +1,6 @@
 //! Reads the logs of all servers together, because the same numbers mean different things in different problem sets.
 
-use super::form::Field;
+use super::form::ExamField;
 use super::mistake::{Mistake, Mistakes};
 use super::notation::Item;
 use super::remark::Remark;
@@ -9,7 +9,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::initial_state::{InitialServer, MAX_ENTRIES, StateField, StateMistake};
 use zebu_core::sim::spec::Protocol;
 
-const LOG: Field = Field::Disk(StateField::Log);
+const LOG: ExamField = ExamField::Disk(StateField::Log);
 
 /// What a server's fields say so far.
 pub(super) struct Row {

@@ -1,6 +1,6 @@
 //! What is wrong with the fields of a form, and the rule that each message names.
 
-use super::form::Field;
+use super::form::ExamField;
 use crate::texts::{Key, Texts};
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
@@ -37,33 +37,33 @@ pub(super) fn quote(text: &str) -> String {
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Mistakes(BTreeMap<(ServerId, Field), Mistake>);
+pub struct Mistakes(BTreeMap<(ServerId, ExamField), Mistake>);
 
 impl Mistakes {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn add(&mut self, server: ServerId, field: Field, mistake: Mistake) {
+    pub(super) fn add(&mut self, server: ServerId, field: ExamField, mistake: Mistake) {
         self.0.entry((server, field)).or_insert(mistake);
     }
 
     /// Notes a mistake, and takes its field as blank.
-    pub(super) fn or_blank<T: Default>(&mut self, server: ServerId, field: Field, read: Result<T, Mistake>) -> T {
+    pub(super) fn or_blank<T: Default>(&mut self, server: ServerId, field: ExamField, read: Result<T, Mistake>) -> T {
         read.unwrap_or_else(|mistake| {
             self.add(server, field, mistake);
             T::default()
         })
     }
 
-    pub fn message(&self, texts: &Texts, server: ServerId, field: Field) -> Option<String> {
+    pub fn message(&self, texts: &Texts, server: ServerId, field: ExamField) -> Option<String> {
         let say = |key, value: &dyn std::fmt::Display| texts.fill(key, &[("value", value)]);
 
         Some(match self.0.get(&(server, field))? {
             Mistake::Unreadable(part) => match field {
-                Field::Disk(StateField::Log) => say(Key::ExamWrongLog, part),
-                Field::Disk(StateField::Accepted) => say(Key::ExamWrongProposal, part),
-                Field::Disk(_) | Field::Value => say(Key::ExamWrongNumber, part),
+                ExamField::Disk(StateField::Log) => say(Key::ExamWrongLog, part),
+                ExamField::Disk(StateField::Accepted) => say(Key::ExamWrongProposal, part),
+                ExamField::Disk(_) | ExamField::Value => say(Key::ExamWrongNumber, part),
             },
             Mistake::Mixed(number) => say(Key::ExamWrongMixed, number),
             Mistake::Order => texts.t(Key::ExamWrongOrder),
@@ -74,8 +74,8 @@ impl Mistakes {
             Mistake::State(StateMistake::OutOfRange) => say(Key::ExamWrongRange, &MAX_NUMBER),
             Mistake::State(StateMistake::Decreases) => texts.t(Key::ExamWrongFalls),
             Mistake::State(StateMistake::Below(least)) => match field {
-                Field::Disk(StateField::Promised) => say(Key::ExamWrongPromise, least),
-                Field::Disk(_) | Field::Value => say(Key::ExamWrongEpoch, least),
+                ExamField::Disk(StateField::Promised) => say(Key::ExamWrongPromise, least),
+                ExamField::Disk(_) | ExamField::Value => say(Key::ExamWrongEpoch, least),
             },
             Mistake::State(StateMistake::Value) => say(Key::ExamWrongValue, &MAX_VALUE_CHARS),
             Mistake::State(StateMistake::Taken(other)) => say(Key::ExamWrongTaken, other),

@@ -1,6 +1,6 @@
 //! An exam's situation: a teacher enters what is on the disks, and the lab finds out what can follow by running it.
 //!
-//! A [`form::Form`] is read into a [`situation::Situation`], whose runs give an [`answer::Answer`].
+//! A [`form::Form`] is read into a [`situation::ExamSituation`], whose runs give an [`answer::ExamAnswer`].
 
 pub mod answer;
 mod examples;

@@ -1,6 +1,6 @@
 //! Spreads a pasted table over the fields of a form.
 
-use super::form::{Field, Form, FormEdit};
+use super::form::{ExamField, Form, FormEdit};
 use crate::settings::SERVERS;
 use zebu_core::id::ServerId;
 use zebu_core::sim::initial_state::StateField;
@@ -8,7 +8,7 @@ use zebu_core::sim::initial_state::StateField;
 impl Form {
     /// Gives each line to one server, from `first` on. Nothing if the text is more likely meant for this one field: it
     /// has one line or too many, or only this field is still blank.
-    pub fn spread(&self, first: ServerId, field: Field, pasted: &str) -> Vec<FormEdit> {
+    pub fn spread(&self, first: ServerId, field: ExamField, pasted: &str) -> Vec<FormEdit> {
         let lines: Vec<&str> = pasted.trim_end_matches(['\r', '\n']).lines().collect();
         let lines = without_names(&lines).unwrap_or(lines);
         let ids: Vec<ServerId> = (first.0..).map(ServerId).take(lines.len()).collect();
@@ -21,7 +21,7 @@ impl Form {
             return Vec::new();
         }
 
-        let fields: Vec<Field> = self.fields(first).into_iter().skip_while(|own| *own != field).collect();
+        let fields: Vec<ExamField> = self.fields(first).into_iter().skip_while(|own| *own != field).collect();
         let columns = if has_columns(&lines, &fields) { fields.len() } else { 1 };
 
         let mut changes = vec![FormEdit::Servers(servers)];
@@ -46,9 +46,9 @@ fn without_names<'a>(lines: &[&'a str]) -> Option<Vec<&'a str>> {
 }
 
 /// Whether tabs separate these fields, and not the entries of a log.
-fn has_columns(lines: &[&str], fields: &[Field]) -> bool {
+fn has_columns(lines: &[&str], fields: &[ExamField]) -> bool {
     let is_entry = |cell: &str| cell.trim().chars().all(|character| character.is_ascii_digit());
-    let lists_entries = fields.first() == Some(&Field::Disk(StateField::Log))
+    let lists_entries = fields.first() == Some(&ExamField::Disk(StateField::Log))
         && lines.iter().all(|line| line.split('\t').all(is_entry));
 
     let is_row = |line: &&str| {

@@ -1,6 +1,6 @@
 //! Finds out who can be elected, or what can be chosen, by running each way in which the servers can begin.
 
-use super::situation::Situation;
+use super::situation::ExamSituation;
 use crate::world::World;
 use std::time::Duration;
 use zebu_core::collections::order;
@@ -18,7 +18,7 @@ pub(super) const TIME_LIMIT_MS: u32 = 5_000;
 const FIRST_ANSWERS: Duration = Duration::from_millis(60);
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Outcome {
+pub struct RunOutcome {
     /// The leader, or the proposer that came first.
     pub(super) winner: ServerId,
     /// The servers that ran until then.
@@ -27,19 +27,19 @@ pub struct Outcome {
     pub(super) chosen: Option<(i64, String)>,
 }
 
-impl Outcome {
+impl RunOutcome {
     pub(super) fn value(&self) -> Option<&str> {
         self.chosen.as_ref().map(|(_, value)| value.as_str())
     }
 
-    pub(super) fn is_like(&self, other: &Outcome) -> bool {
+    pub(super) fn is_like(&self, other: &RunOutcome) -> bool {
         (self.winner, self.value()) == (other.winner, other.value())
     }
 }
 
-impl Situation {
+impl ExamSituation {
     /// One for each leader that these servers can elect, or for each of their proposers and each value.
-    pub(super) fn outcomes(&self, servers: &[ServerId]) -> Vec<Outcome> {
+    pub(super) fn outcomes(&self, servers: &[ServerId]) -> Vec<RunOutcome> {
         let mut outcomes = match () {
             () if self.is_paxos() => self.choices(servers),
             () if self.is_raft() => servers.iter().filter_map(|first| self.raft_election(*first, servers)).collect(),
@@ -50,24 +50,24 @@ impl Situation {
     }
 
     /// The best candidate that takes part wins. So each election leaves out the winners of those before it.
-    fn zookeeper_elections(&self, servers: &[ServerId]) -> Vec<Outcome> {
+    fn zookeeper_elections(&self, servers: &[ServerId]) -> Vec<RunOutcome> {
         let (mut outcomes, mut present) = (Vec::new(), servers.to_vec());
 
         while let Some(winner) = self.elect(None, &present) {
-            outcomes.push(Outcome { winner, present: present.clone(), chosen: None });
+            outcomes.push(RunOutcome { winner, present: present.clone(), chosen: None });
             present.retain(|server| *server != winner);
         }
         outcomes
     }
 
     /// A server with a later term may depose the winner at once. Then the election is repeated without it.
-    fn raft_election(&self, first: ServerId, servers: &[ServerId]) -> Option<Outcome> {
+    fn raft_election(&self, first: ServerId, servers: &[ServerId]) -> Option<RunOutcome> {
         let term = |id: &ServerId| self.state.servers().find(|(own, _)| own == id).and_then(|(_, disk)| disk.epoch);
         let mut present = servers.to_vec();
 
         while present.contains(&first) {
             if self.elect(Some(first), &present) == Some(first) {
-                return Some(Outcome { winner: first, present, chosen: None });
+                return Some(RunOutcome { winner: first, present, chosen: None });
             }
             let latest = present.iter().map(term).max()?;
             present.retain(|server| term(server) < latest);
@@ -91,10 +91,10 @@ impl Situation {
     }
 
     /// The first proposer decides, with the majority that it hears.
-    fn choices(&self, servers: &[ServerId]) -> Vec<Outcome> {
+    fn choices(&self, servers: &[ServerId]) -> Vec<RunOutcome> {
         let (proposers, acceptors): (Vec<_>, Vec<_>) = servers.iter().partition(|id| self.values.contains_key(id));
         let majorities = groups(&acceptors, (self.spec.servers as usize - self.values.len()) / 2 + 1);
-        let mut outcomes: Vec<Outcome> = Vec::new();
+        let mut outcomes: Vec<RunOutcome> = Vec::new();
 
         for proposer in proposers {
             for outcome in majorities.iter().filter_map(|majority| self.propose(proposer, majority)) {
@@ -106,7 +106,7 @@ impl Situation {
         outcomes
     }
 
-    fn propose(&self, proposer: ServerId, acceptors: &[ServerId]) -> Option<Outcome> {
+    fn propose(&self, proposer: ServerId, acceptors: &[ServerId]) -> Option<RunOutcome> {
         let present = [&[proposer], acceptors].concat();
         let mut world = self.start(None, &present)?;
         for command in self.proposal_of(proposer) {
@@ -116,7 +116,7 @@ impl Situation {
 
         let view = World::view(&world);
         let number = view.servers.iter().find(|server| server.id == proposer)?.epoch.0;
-        Some(Outcome { winner: proposer, present, chosen: Some((number, chosen_at(&view, proposer)?)) })
+        Some(RunOutcome { winner: proposer, present, chosen: Some((number, chosen_at(&view, proposer)?)) })
     }
 
     fn start(&self, first: Option<ServerId>, present: &[ServerId]) -> Option<AnyWorld> {

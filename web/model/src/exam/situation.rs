@@ -1,6 +1,6 @@
 //! Reads the form: the situation that it describes, or a message for each wrong field.
 
-use super::form::{Field, Form};
+use super::form::{ExamField, Form};
 use super::last_entries;
 use super::logs::{self, Row};
 use super::mistake::{Mistake, Mistakes};
@@ -15,15 +15,15 @@ use zebu_core::sim::WorldSpec;
 use zebu_core::sim::initial_state::{InitialServer, InitialState, InitialStateError, StateField, Unreachable};
 use zebu_core::sim::spec::{Protocol, StartMode};
 
-const LOG: Field = Field::Disk(StateField::Log);
-const EPOCH: Field = Field::Disk(StateField::Epoch);
-const PROMISED: Field = Field::Disk(StateField::Promised);
-const ACCEPTED: Field = Field::Disk(StateField::Accepted);
-const NUMBER: Field = Field::Disk(StateField::Number);
+const LOG: ExamField = ExamField::Disk(StateField::Log);
+const EPOCH: ExamField = ExamField::Disk(StateField::Epoch);
+const PROMISED: ExamField = ExamField::Disk(StateField::Promised);
+const ACCEPTED: ExamField = ExamField::Disk(StateField::Accepted);
+const NUMBER: ExamField = ExamField::Disk(StateField::Number);
 
 /// Stopped servers with their disks.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Situation {
+pub struct ExamSituation {
     pub(super) spec: WorldSpec,
     /// What the form says. It is valid.
     pub(super) given: InitialState,
@@ -41,16 +41,17 @@ pub struct Situation {
 impl Form {
     /// # Errors
     /// Every field that can't be read, or else the first that contradicts another.
-    pub fn read(&self) -> Result<Situation, Mistakes> {
+    pub fn read(&self) -> Result<ExamSituation, Mistakes> {
         let mut mistakes = Mistakes::default();
         let situation = self.readable_part(&mut mistakes);
         if mistakes.is_empty() { Ok(situation) } else { Err(mistakes) }
     }
 
     /// What each blank field stands for.
-    pub fn defaults(&self) -> BTreeMap<(ServerId, Field), String> {
-        let Situation { state, values, .. } = self.readable_part(&mut Mistakes::default());
-        let mut defaults: BTreeMap<_, _> = values.into_iter().map(|(id, value)| ((id, Field::Value), value)).collect();
+    pub fn defaults(&self) -> BTreeMap<(ServerId, ExamField), String> {
+        let ExamSituation { state, values, .. } = self.readable_part(&mut Mistakes::default());
+        let mut defaults: BTreeMap<_, _> =
+            values.into_iter().map(|(id, value)| ((id, ExamField::Value), value)).collect();
 
         for (id, disk) in state.servers() {
             let numbers = [(EPOCH, disk.epoch), (PROMISED, disk.promised), (NUMBER, disk.number)];
@@ -60,7 +61,7 @@ impl Form {
         defaults
     }
 
-    fn readable_part(&self, mistakes: &mut Mistakes) -> Situation {
+    fn readable_part(&self, mistakes: &mut Mistakes) -> ExamSituation {
         let usual = free_world(self.protocol);
         let spec = WorldSpec { servers: self.servers, start: StartMode::None, ..usual };
         let running = self.ids().filter(|id| !self.stopped.contains(id)).collect();
@@ -75,11 +76,11 @@ impl Form {
         if let Err(InitialStateError::Field(server, field, mistake)) = given.validate(&spec) {
             // A field that couldn't be read may be the cause.
             if mistakes.is_empty() {
-                mistakes.add(server, Field::Disk(field), Mistake::State(mistake));
+                mistakes.add(server, ExamField::Disk(field), Mistake::State(mistake));
             }
             given = InitialState::new(self.ids().map(|_| InitialServer::default()).collect());
         }
-        Situation {
+        ExamSituation {
             spec,
             state: given.completed(self.protocol),
             given,
@@ -93,7 +94,7 @@ impl Form {
     /// Reads a field. One that this server doesn't have is blank.
     fn field<T: Default>(
         &self,
-        (id, field): (ServerId, Field),
+        (id, field): (ServerId, ExamField),
         read: fn(&str) -> Result<T, Mistake>,
         mistakes: &mut Mistakes,
     ) -> T {
@@ -107,9 +108,9 @@ impl Form {
     }
 
     fn read_values(&self, mistakes: &mut Mistakes) -> BTreeMap<ServerId, String> {
-        let proposers = self.ids().zip('A'..).filter(|(id, _)| self.fields(*id).contains(&Field::Value));
+        let proposers = self.ids().zip('A'..).filter(|(id, _)| self.fields(*id).contains(&ExamField::Value));
         let value = |(id, letter): (ServerId, char)| {
-            (id, self.field((id, Field::Value), notation::value, mistakes).unwrap_or_else(|| letter.into()))
+            (id, self.field((id, ExamField::Value), notation::value, mistakes).unwrap_or_else(|| letter.into()))
         };
         proposers.map(value).collect()
     }
@@ -167,7 +168,7 @@ impl Form {
     }
 }
 
-impl Situation {
+impl ExamSituation {
     /// No server starts by itself. In Raft, `first` is the first to begin an election.
     pub fn setup(&self, first: Option<ServerId>) -> Setup {
         let disks = self.state.servers().map(|(id, disk)| {

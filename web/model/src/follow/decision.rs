@@ -1,6 +1,6 @@
 //! The decisions that a student makes in a server's place. The right choice is the one that the core has made.
 
-use super::reaction::{Consequence, Facts, Reaction};
+use super::reaction::{Consequence, EventFacts, Reaction};
 use crate::history::driver::Driver;
 use crate::history::event_index::Activity;
 use zebu_core::config::{BrokenRule, MemberKind};
@@ -186,7 +186,7 @@ fn choice_with(rule: BrokenRule, reaction: &Reaction, mut trial: Driver) -> Opti
         .filter_map(|event| if let TraceEvent::Sent { message, .. } = event { Some(message.kind) } else { None });
     let doing =
         if Kind::Vote.choices().contains(&reaction.change.choice()?) { Activity::Looking } else { Activity::Broadcast };
-    let facts = Facts {
+    let facts = EventFacts {
         sent: sent.collect(),
         events,
         arrived: reaction.message().map(|sent| sent.meaning()),

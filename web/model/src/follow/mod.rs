@@ -15,7 +15,7 @@ pub use thread::Thread;
 
 use crate::history::timeline::Timeline;
 use reaction::Reaction;
-use rules::Topic;
+use rules::RulesTopic;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::view::WorldView;
@@ -43,7 +43,7 @@ pub struct Focus<'a> {
     /// The server whose place the student has taken.
     pub you: Option<ServerId>,
     /// The rules that an exercise begins with.
-    pub first_topic: Option<Topic>,
+    pub first_topic: Option<RulesTopic>,
 }
 
 impl Followed {
@@ -55,8 +55,8 @@ impl Followed {
 
 impl Focus<'_> {
     /// Whose rules are listed. Before the first reaction, that depends on how far the servers are.
-    pub fn topic(&self, protocol: Protocol, view: &WorldView) -> Topic {
+    pub fn topic(&self, protocol: Protocol, view: &WorldView) -> RulesTopic {
         let own = self.shown.and_then(|(followed, _)| followed.reaction.change.topic());
-        Topic::of_protocol(protocol).or(own).or(self.first_topic).unwrap_or_else(|| Topic::of_view(view))
+        RulesTopic::of_protocol(protocol).or(own).or(self.first_topic).unwrap_or_else(|| RulesTopic::of_view(view))
     }
 }

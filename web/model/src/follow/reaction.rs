@@ -113,7 +113,7 @@ pub enum Consequence {
 }
 
 /// What a trace says about one event.
-pub(super) struct Facts<'a> {
+pub(super) struct EventFacts<'a> {
     pub events: Vec<&'a TraceEvent>,
     pub arrived: Option<Meaning>,
     /// The kinds of the messages that were sent.
@@ -146,7 +146,7 @@ impl Reaction {
         let has_synced = events.iter().any(|event| matches!(event, TraceEvent::Synced { .. }));
         let band = if let Place::Server(server) = place { history.band_at(server, moment) } else { None };
         let sent = || recent().take_while(|message| message.sent == moment);
-        let facts = Facts {
+        let facts = EventFacts {
             events,
             arrived: arrived.map(|sent| sent.meaning()),
             sent: sent().map(|sent| sent.message.kind).collect(),
@@ -249,7 +249,7 @@ fn of_disk(mut sent: impl Iterator<Item = Meaning>) -> Option<Consequence> {
     })
 }
 
-impl Facts<'_> {
+impl EventFacts<'_> {
     /// The events say most. Without one, the message says what the server does with it.
     pub(super) fn change(&self) -> Option<Consequence> {
         let noted = self.recovery().or_else(|| self.election()).or_else(|| self.write());

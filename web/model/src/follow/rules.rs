@@ -14,7 +14,7 @@ pub const RULES: usize = 4;
 
 /// What a list of rules is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Topic {
+pub enum RulesTopic {
     Write,
     Election,
     Recovery,
@@ -25,50 +25,56 @@ pub enum Topic {
     Raft,
 }
 
-impl Topic {
+impl RulesTopic {
     /// `None` for ZooKeeper's protocol, which has three lists.
-    pub(super) fn of_protocol(protocol: Protocol) -> Option<Topic> {
+    pub(super) fn of_protocol(protocol: Protocol) -> Option<RulesTopic> {
         match protocol {
             Protocol::ZooKeeper => None,
-            Protocol::TwoPhaseCommit => Some(Topic::TwoPhaseCommit),
-            Protocol::ThreePhaseCommit => Some(Topic::ThreePhaseCommit),
-            Protocol::Paxos { .. } => Some(Topic::Paxos),
-            Protocol::PaperZab => Some(Topic::PaperZab),
-            Protocol::Raft { .. } => Some(Topic::Raft),
+            Protocol::TwoPhaseCommit => Some(RulesTopic::TwoPhaseCommit),
+            Protocol::ThreePhaseCommit => Some(RulesTopic::ThreePhaseCommit),
+            Protocol::Paxos { .. } => Some(RulesTopic::Paxos),
+            Protocol::PaperZab => Some(RulesTopic::PaperZab),
+            Protocol::Raft { .. } => Some(RulesTopic::Raft),
         }
     }
 
-    pub(super) fn of_view(view: &WorldView) -> Topic {
+    pub(super) fn of_view(view: &WorldView) -> RulesTopic {
         let leaders = view.servers.iter().filter(|server| server.state == DisplayState::Leading);
         match leaders.map(|leader| leader.serving).max() {
-            Some(true) => Topic::Write,
-            Some(false) => Topic::Recovery,
-            None => Topic::Election,
+            Some(true) => RulesTopic::Write,
+            Some(false) => RulesTopic::Recovery,
+            None => RulesTopic::Election,
         }
     }
 
     /// Its title and its rules.
     fn keys(self) -> (Key, [Key; RULES]) {
         match self {
-            Topic::Write => (Key::RulesWrite, [Key::RulesWrite1, Key::RulesWrite2, Key::RulesWrite3, Key::RulesWrite4]),
-            Topic::Election => (
+            RulesTopic::Write => {
+                (Key::RulesWrite, [Key::RulesWrite1, Key::RulesWrite2, Key::RulesWrite3, Key::RulesWrite4])
+            }
+            RulesTopic::Election => (
                 Key::RulesElection,
                 [Key::RulesElection1, Key::RulesElection2, Key::RulesElection3, Key::RulesElection4],
             ),
-            Topic::Recovery => (
+            RulesTopic::Recovery => (
                 Key::RulesRecovery,
                 [Key::RulesRecovery1, Key::RulesRecovery2, Key::RulesRecovery3, Key::RulesRecovery4],
             ),
-            Topic::TwoPhaseCommit => (Key::Rules2pc, [Key::Rules2pc1, Key::Rules2pc2, Key::Rules2pc3, Key::Rules2pc4]),
-            Topic::ThreePhaseCommit => {
+            RulesTopic::TwoPhaseCommit => {
+                (Key::Rules2pc, [Key::Rules2pc1, Key::Rules2pc2, Key::Rules2pc3, Key::Rules2pc4])
+            }
+            RulesTopic::ThreePhaseCommit => {
                 (Key::Rules3pc, [Key::Rules3pc1, Key::Rules3pc2, Key::Rules3pc3, Key::Rules3pc4])
             }
-            Topic::Paxos => (Key::RulesPaxos, [Key::RulesPaxos1, Key::RulesPaxos2, Key::RulesPaxos3, Key::RulesPaxos4]),
-            Topic::PaperZab => (
+            RulesTopic::Paxos => {
+                (Key::RulesPaxos, [Key::RulesPaxos1, Key::RulesPaxos2, Key::RulesPaxos3, Key::RulesPaxos4])
+            }
+            RulesTopic::PaperZab => (
                 Key::RulesPaperZab,
                 [Key::RulesPaperZab1, Key::RulesPaperZab2, Key::RulesPaperZab3, Key::RulesPaperZab4],
             ),
-            Topic::Raft => (Key::RulesRaft, [Key::RulesRaft1, Key::RulesRaft2, Key::RulesRaft3, Key::RulesRaft4]),
+            RulesTopic::Raft => (Key::RulesRaft, [Key::RulesRaft1, Key::RulesRaft2, Key::RulesRaft3, Key::RulesRaft4]),
         }
     }
 
@@ -83,12 +89,12 @@ impl Topic {
 
 impl Consequence {
     /// `None` for what isn't a step of ZooKeeper's protocol.
-    pub(super) fn topic(&self) -> Option<Topic> {
+    pub(super) fn topic(&self) -> Option<RulesTopic> {
         self.zookeeper_rule().map(|(topic, _)| topic)
     }
 
     /// Whether its rule is in this list.
-    pub fn is_of(&self, topic: Topic) -> bool {
+    pub fn is_of(&self, topic: RulesTopic) -> bool {
         self.topic().is_none_or(|own| own == topic)
     }
 
@@ -103,37 +109,37 @@ impl Consequence {
         }
     }
 
-    fn zookeeper_rule(&self) -> Option<(Topic, usize)> {
+    fn zookeeper_rule(&self) -> Option<(RulesTopic, usize)> {
         Some(match self {
-            Consequence::Forwards | Consequence::Proposes(_) => (Topic::Write, 1),
-            Consequence::Logs { .. } | Consequence::Acknowledges(_) => (Topic::Write, 2),
-            Consequence::CountsAck { .. } | Consequence::IgnoresAck => (Topic::Write, 3),
+            Consequence::Forwards | Consequence::Proposes(_) => (RulesTopic::Write, 1),
+            Consequence::Logs { .. } | Consequence::Acknowledges(_) => (RulesTopic::Write, 2),
+            Consequence::CountsAck { .. } | Consequence::IgnoresAck => (RulesTopic::Write, 3),
             Consequence::Applies(_) | Consequence::IsAnswered { has_failed: false } | Consequence::Reads => {
-                (Topic::Write, 4)
+                (RulesTopic::Write, 4)
             }
 
-            Consequence::StartsElection(_) => (Topic::Election, 1),
+            Consequence::StartsElection(_) => (RulesTopic::Election, 1),
             Consequence::AdoptsVote { .. } | Consequence::KeepsVote { .. } | Consequence::HearsVote => {
-                (Topic::Election, 2)
+                (RulesTopic::Election, 2)
             }
-            Consequence::CountsVote { .. } | Consequence::HasMajority(_) => (Topic::Election, 3),
-            Consequence::Elects(_) => (Topic::Election, 4),
+            Consequence::CountsVote { .. } | Consequence::HasMajority(_) => (RulesTopic::Election, 3),
+            Consequence::Elects(_) => (RulesTopic::Election, 4),
 
             Consequence::HearsLastPromise { .. } | Consequence::ChoosesEpoch(_) | Consequence::AsksForPromises => {
-                (Topic::Recovery, 1)
+                (RulesTopic::Recovery, 1)
             }
             Consequence::StoresEpoch
             | Consequence::RefusesEpoch
             | Consequence::Promises(_)
-            | Consequence::HearsPromise => (Topic::Recovery, 2),
+            | Consequence::HearsPromise => (RulesTopic::Recovery, 2),
             Consequence::PlansSync { .. } | Consequence::BeginsSync(_) | Consequence::GetsMissingWrite(_) => {
-                (Topic::Recovery, 3)
+                (RulesTopic::Recovery, 3)
             }
             Consequence::StoresHistory
             | Consequence::ConfirmsHistory
             | Consequence::IsEstablished(_)
             | Consequence::HearsConfirmation { .. }
-            | Consequence::Serves => (Topic::Recovery, 4),
+            | Consequence::Serves => (RulesTopic::Recovery, 4),
 
             Consequence::IsAnswered { has_failed: true } | Consequence::Receives | Consequence::Other(_) => {
                 return None;

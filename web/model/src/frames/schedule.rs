@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 
 /// One that is drawn in its turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
+pub enum PagePart {
     /// The sheet of tools, and the panels beside the picture.
     Drawer,
     Foot,
@@ -49,13 +49,13 @@ impl<T: Clone> RenderSchedule<T> {
     }
 
     /// Draws this one, whatever is with the others.
-    pub fn this(&mut self, part: Part) {
+    pub fn this(&mut self, part: PagePart) {
         self.due[part as usize].set(true);
         self.stale[part as usize] = false;
     }
 
     /// A part with its version. It is made anew if it is due.
-    pub fn show(&self, part: Part, make: impl FnOnce() -> T) -> (u32, T) {
+    pub fn show(&self, part: PagePart, make: impl FnOnce() -> T) -> (u32, T) {
         let kept = &mut self.drawn.borrow_mut()[part as usize];
         let version = kept.as_ref().map_or(0, |(version, _)| *version);
 
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn parts_take_turns_and_all_are_drawn_when_asked() {
         let mut parts = RenderSchedule::default();
-        let all = [Part::Drawer, Part::Foot];
+        let all = [PagePart::Drawer, PagePart::Foot];
         let drawn = |parts: &RenderSchedule<()>| {
             let mut made = Vec::new();
             for part in all {
@@ -103,16 +103,16 @@ mod tests {
         let mut drawn = |moves: usize| {
             for _ in 0..moves {
                 parts.changed();
-                parts.this(Part::Foot);
+                parts.this(PagePart::Foot);
                 parts.one();
             }
             let mut made = Vec::new();
-            for part in [Part::Drawer, Part::Foot] {
+            for part in [PagePart::Drawer, PagePart::Foot] {
                 parts.show(part, || made.push(part));
             }
             (made, parts.is_stale())
         };
         drawn(0);
-        assert_eq!(drawn(1), (vec![Part::Drawer, Part::Foot], false));
+        assert_eq!(drawn(1), (vec![PagePart::Drawer, PagePart::Foot], false));
     }
 }

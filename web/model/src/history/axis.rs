@@ -38,7 +38,7 @@ struct Knot {
 }
 
 /// A part of the timeline that ends at a landmark, or at the end of the run.
-struct Stretch {
+struct AxisStretch {
     /// The progress at its end.
     until: f32,
     room: f32,
@@ -85,16 +85,16 @@ impl<'a> Axis<'a> {
     }
 }
 
-fn stretches(history: &History) -> Vec<Stretch> {
+fn stretches(history: &History) -> Vec<AxisStretch> {
     let end = history.progress(u64::MAX);
     if history.has_load() {
-        return vec![Stretch { until: end, room: end }];
+        return vec![AxisStretch { until: end, room: end }];
     }
 
     let landmarks = landmarks::of(history);
     let routines = landmarks.iter().filter(|landmark| landmark.weight == Weight::Routine).count();
 
-    let mut stretches: Vec<Stretch> = Vec::new();
+    let mut stretches: Vec<AxisStretch> = Vec::new();
     let mut from = 0.0;
     // A name stands over its moment, so the stretches on both sides give half of its room.
     let mut owed = 0.0;
@@ -109,7 +109,7 @@ fn stretches(history: &History) -> Vec<Stretch> {
                 // The work has led to this landmark, and is a part of it.
                 News::Outcome(_) | News::Leader(_) | News::Minority { .. } | News::Lock(_) => 0.0,
             };
-            stretches.push(Stretch { until, room: for_names + for_work });
+            stretches.push(AxisStretch { until, room: for_names + for_work });
         }
         from = until;
         owed = half;
@@ -122,7 +122,7 @@ fn stretches(history: &History) -> Vec<Stretch> {
     }
     if end > from {
         let room = (owed + MAX_REST_ROOM) * rested + work_room(history, u64::MAX, end - from);
-        stretches.push(Stretch { until: end, room });
+        stretches.push(AxisStretch { until: end, room });
     }
     shrink_older(&mut stretches);
     stretches
@@ -150,7 +150,7 @@ fn work_room(history: &History, moment: u64, events: f32) -> f32 {
     }
 }
 
-fn shrink_older(stretches: &mut [Stretch]) {
+fn shrink_older(stretches: &mut [AxisStretch]) {
     let mut older: f32 = stretches.iter().map(|stretch| stretch.room).sum::<f32>() - NEWEST_ROOM;
     if older <= 0.0 {
         return;

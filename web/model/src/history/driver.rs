@@ -40,7 +40,7 @@ pub enum ScenarioOutcome {
 /// A world, with the scenario that drives it, if there is one.
 #[derive(Clone)]
 pub struct Driver {
-    player: Source,
+    player: DriverSource,
     outcome: Option<ScenarioOutcome>,
     begins: bool,
     is_past_end: bool,
@@ -49,7 +49,7 @@ pub struct Driver {
 }
 
 #[derive(Clone)]
-enum Source {
+enum DriverSource {
     Free(Box<AnyWorld>),
     Scenario(Box<Player>),
     Recording(Box<Player>),
@@ -57,7 +57,7 @@ enum Source {
 }
 
 impl Driver {
-    fn new(player: Source) -> Driver {
+    fn new(player: DriverSource) -> Driver {
         Driver { player, outcome: None, begins: false, is_past_end: false, is_interrupted: false, referee: None }
     }
 
@@ -68,32 +68,32 @@ impl Driver {
 
     /// Like [`Driver::free`], with any setup.
     pub fn of(setup: &Setup) -> Driver {
-        Driver::new(Source::Free(Box::new(setup.world())))
+        Driver::new(DriverSource::Free(Box::new(setup.world())))
     }
 
     /// Like [`Driver::free`], for a world that exists already.
     pub fn simulating(world: sim::World) -> Driver {
-        Driver::new(Source::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))))
+        Driver::new(DriverSource::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))))
     }
 
     /// Real servers.
     pub fn real(world: Box<dyn RealWorld>) -> Driver {
-        Driver::new(Source::Real(world))
+        Driver::new(DriverSource::Real(world))
     }
 
     /// What the servers have reported, if they are real.
     pub fn mirror(&self) -> Option<&Mirror> {
-        if let Source::Real(world) = &self.player { Some(world.mirror()) } else { None }
+        if let DriverSource::Real(world) = &self.player { Some(world.mirror()) } else { None }
     }
 
     pub fn playing(run: Run) -> Driver {
         let begins = run.steps().first().is_some_and(|step| step.note.is_some());
-        Driver { begins, ..Driver::new(Source::Scenario(Box::new(Player::of(run)))) }
+        Driver { begins, ..Driver::new(DriverSource::Scenario(Box::new(Player::of(run)))) }
     }
 
     /// A script that plays like free mode: it has no passages and no outcome.
     pub fn recording(script: Player) -> Driver {
-        Driver::new(Source::Recording(Box::new(script)))
+        Driver::new(DriverSource::Recording(Box::new(script)))
     }
 
     /// The same run as a puzzle, if there is a referee.
@@ -112,16 +112,16 @@ impl Driver {
 
     pub fn world(&self) -> &dyn World {
         match &self.player {
-            Source::Free(world) => &**world,
-            Source::Real(world) => &**world,
-            Source::Scenario(player) | Source::Recording(player) => player.world(),
+            DriverSource::Free(world) => &**world,
+            DriverSource::Real(world) => &**world,
+            DriverSource::Scenario(player) | DriverSource::Recording(player) => player.world(),
         }
     }
 
     pub fn scenario(&self) -> Option<&Run> {
         match &self.player {
-            Source::Free(_) | Source::Recording(_) | Source::Real(_) => None,
-            Source::Scenario(player) => Some(player.run()),
+            DriverSource::Free(_) | DriverSource::Recording(_) | DriverSource::Real(_) => None,
+            DriverSource::Scenario(player) => Some(player.run()),
         }
     }
 
@@ -148,7 +148,7 @@ impl Driver {
 
     /// The step with the explanation of the current passage.
     pub fn current_step(&self) -> Option<(usize, &RunStep)> {
-        let Source::Scenario(player) = &self.player else { return None };
+        let DriverSource::Scenario(player) = &self.player else { return None };
         let steps = player.run().steps();
         steps.iter().enumerate().take(player.position() + 1).rev().find(|(_, s)| s.note.is_some())
     }
@@ -156,7 +156,7 @@ impl Driver {
     /// One event, or one step of the scenario that needs none; `None` when nothing will ever happen again.
     pub fn advance(&mut self) -> Option<Moved> {
         let moved = self.move_world()?;
-        if let (Some(referee), Source::Scenario(player)) = (&mut self.referee, &self.player) {
+        if let (Some(referee), DriverSource::Scenario(player)) = (&mut self.referee, &self.player) {
             referee.after_event(player.world(), matches!(self.outcome, Some(ScenarioOutcome::Met { .. })));
         }
         Some(moved)
@@ -164,9 +164,9 @@ impl Driver {
 
     fn move_world(&mut self) -> Option<Moved> {
         let world = match &mut self.player {
-            Source::Real(world) => return world.advance().map(|quiet| Moved { quiet, starts_step: false }),
-            Source::Free(world) => world.as_mut(),
-            Source::Recording(player) => {
+            DriverSource::Real(world) => return world.advance().map(|quiet| Moved { quiet, starts_step: false }),
+            DriverSource::Free(world) => world.as_mut(),
+            DriverSource::Recording(player) => {
                 return match player.advance() {
                     Ok(Progress::Event(stepped)) => Some(Moved { quiet: stepped.quiet, starts_step: false }),
                     Ok(Progress::StepDone(_)) => Some(Moved { quiet: true, starts_step: false }),
@@ -174,8 +174,8 @@ impl Driver {
                     Ok(Progress::Finished) | Err(_) => None,
                 };
             }
-            Source::Scenario(player) if self.outcome.is_some() => player.world_mut(),
-            Source::Scenario(player) => {
+            DriverSource::Scenario(player) if self.outcome.is_some() => player.world_mut(),
+            DriverSource::Scenario(player) => {
                 match player.advance() {
                     Ok(Progress::Event(stepped)) => {
                         self.begins &= player.position() == 0 && player.world().now() == Instant(0);
@@ -209,10 +209,10 @@ impl Driver {
     /// As [`AnyWorld::command`].
     pub fn command(&mut self, command: &Command) -> Result<(), CommandError> {
         match &mut self.player {
-            Source::Real(_) => Err(CommandError::NotInThisProtocol),
-            Source::Free(world) => world.command(command),
-            Source::Recording(player) => player.world_mut().command(command),
-            Source::Scenario(player) => {
+            DriverSource::Real(_) => Err(CommandError::NotInThisProtocol),
+            DriverSource::Free(world) => world.command(command),
+            DriverSource::Recording(player) => player.world_mut().command(command),
+            DriverSource::Scenario(player) => {
                 let judged = self.referee.as_mut().map(|referee| (referee, World::view(player.world())));
                 player.world_mut().command(command)?;
                 if let Some((referee, before)) = judged {
@@ -231,14 +231,14 @@ impl Driver {
     /// As [`AnyWorld::change_faults`]. Real servers and puzzles have no timed faults.
     pub fn fault_command(&mut self, command: &FaultChange) -> Result<(), TimedFaultError> {
         match &mut self.player {
-            Source::Free(world) => world.change_faults(command),
-            Source::Recording(player) => player.world_mut().change_faults(command),
-            Source::Scenario(player) if self.referee.is_none() => {
+            DriverSource::Free(world) => world.change_faults(command),
+            DriverSource::Recording(player) => player.world_mut().change_faults(command),
+            DriverSource::Scenario(player) if self.referee.is_none() => {
                 player.world_mut().change_faults(command)?;
                 self.is_interrupted |= self.outcome.is_none();
                 Ok(())
             }
-            Source::Scenario(_) | Source::Real(_) => Err(TimedFaultError::OtherProtocol),
+            DriverSource::Scenario(_) | DriverSource::Real(_) => Err(TimedFaultError::OtherProtocol),
         }
     }
 
@@ -253,9 +253,9 @@ impl Driver {
     /// What happened since this was last called.
     pub fn trace(&mut self) -> Vec<TraceRecord> {
         match &mut self.player {
-            Source::Real(world) => world.trace(),
-            Source::Free(world) => world.trace(),
-            Source::Scenario(player) | Source::Recording(player) => player.trace(),
+            DriverSource::Real(world) => world.trace(),
+            DriverSource::Free(world) => world.trace(),
+            DriverSource::Scenario(player) | DriverSource::Recording(player) => player.trace(),
         }
     }
 }

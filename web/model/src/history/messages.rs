@@ -43,7 +43,7 @@ impl SentMessage {
 
 /// Whether something is a cause or an effect of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Side {
+pub enum Causality {
     /// It may have contributed to it.
     Cause,
     /// The event itself.
@@ -52,12 +52,12 @@ pub enum Side {
     Effect,
 }
 
-impl Side {
+impl Causality {
     pub fn class(self) -> &'static str {
         match self {
-            Side::Cause => "cause",
-            Side::Here => "here",
-            Side::Effect => "effect",
+            Causality::Cause => "cause",
+            Causality::Here => "here",
+            Causality::Effect => "effect",
         }
     }
 }
@@ -72,34 +72,34 @@ pub struct Light {
 
 impl Light {
     /// Whether something at a place and a moment is a cause or an effect; `None` if it is neither.
-    pub fn at(&self, place: Place, moment: u64) -> Option<Side> {
+    pub fn at(&self, place: Place, moment: u64) -> Option<Causality> {
         if self.here == Some((place, moment)) {
-            Some(Side::Here)
+            Some(Causality::Here)
         } else if self.past.get(&place).is_some_and(|limit| moment <= *limit) {
-            Some(Side::Cause)
+            Some(Causality::Cause)
         } else if self.future.get(&place).is_some_and(|limit| moment >= *limit) {
-            Some(Side::Effect)
+            Some(Causality::Effect)
         } else {
             None
         }
     }
 
     /// Whether a message is a cause (if its arrival is one) or an effect (if its sending is one).
-    pub fn message(&self, m: &SentMessage) -> Option<Side> {
+    pub fn message(&self, m: &SentMessage) -> Option<Causality> {
         let arrived = m.delivered().and_then(|moment| self.at(m.to, moment));
         match (arrived, self.at(m.from, m.sent)) {
-            (Some(Side::Cause | Side::Here), Some(_)) => Some(Side::Cause),
-            (_, Some(Side::Effect | Side::Here)) => Some(Side::Effect),
+            (Some(Causality::Cause | Causality::Here), Some(_)) => Some(Causality::Cause),
+            (_, Some(Causality::Effect | Causality::Here)) => Some(Causality::Effect),
             _ => None,
         }
     }
 
     /// The places with a cause or an effect.
-    pub fn places(&self) -> impl Iterator<Item = (Place, Side)> + '_ {
+    pub fn places(&self) -> impl Iterator<Item = (Place, Causality)> + '_ {
         let here = self.here.map(|(place, _)| place);
-        let past = self.past.keys().map(|p| (*p, Side::Cause));
-        let future = self.future.keys().filter(|p| !self.past.contains_key(p)).map(|p| (*p, Side::Effect));
-        past.chain(future).map(move |(p, side)| (p, if here == Some(p) { Side::Here } else { side }))
+        let past = self.past.keys().map(|p| (*p, Causality::Cause));
+        let future = self.future.keys().filter(|p| !self.past.contains_key(p)).map(|p| (*p, Causality::Effect));
+        past.chain(future).map(move |(p, side)| (p, if here == Some(p) { Causality::Here } else { side }))
     }
 }
 
@@ -279,16 +279,19 @@ mod tests {
     fn causes_and_effects_follow_messages_and_places() {
         let f = chain();
         let light = f.light(s(3), 5);
-        assert_eq!(light.at(s(1), 1), Some(Side::Cause));
+        assert_eq!(light.at(s(1), 1), Some(Causality::Cause));
         assert_eq!(light.at(s(1), 2), None, "what 1 does later is no cause");
-        assert_eq!(light.at(s(2), 3), Some(Side::Cause));
+        assert_eq!(light.at(s(2), 3), Some(Causality::Cause));
         assert_eq!(light.at(s(4), 2), None, "4's message came later");
-        assert_eq!(light.at(s(3), 5), Some(Side::Here));
-        assert_eq!(light.at(s(5), 9), Some(Side::Effect));
+        assert_eq!(light.at(s(3), 5), Some(Causality::Here));
+        assert_eq!(light.at(s(5), 9), Some(Causality::Effect));
         assert_eq!(light.at(s(5), 4), None);
         let sides: Vec<_> = f.upto(99).iter().map(|m| (m.id, light.message(m))).collect();
-        assert_eq!(sides, [(10, Some(Side::Cause)), (11, None), (12, Some(Side::Cause)), (13, Some(Side::Effect))]);
-        assert_eq!(f.light(s(5), 9).at(s(4), 2), Some(Side::Cause));
+        assert_eq!(
+            sides,
+            [(10, Some(Causality::Cause)), (11, None), (12, Some(Causality::Cause)), (13, Some(Causality::Effect))]
+        );
+        assert_eq!(f.light(s(5), 9).at(s(4), 2), Some(Causality::Cause));
     }
 
     #[test]

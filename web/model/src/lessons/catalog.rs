@@ -1,6 +1,6 @@
 //! What the course says about each lesson without playing it.
 
-use crate::course::exercise::{ROUNDS, Subject};
+use crate::course::exercise::{ExerciseSubject, ROUNDS};
 use crate::course::outline::all_lessons;
 use crate::history::playback::pace::seconds_of_lesson;
 use crate::lessons::scenarios;
@@ -15,7 +15,7 @@ const ROUND: f64 = THINKING + 10.0;
 
 /// A lesson or a puzzle.
 #[derive(Debug, PartialEq)]
-pub struct Entry {
+pub struct CatalogEntry {
     pub name: &'static str,
     pub title: Text,
     pub about: Text,
@@ -25,17 +25,17 @@ pub struct Entry {
     pub minutes: u32,
 }
 
-impl Entry {
-    fn read(name: &'static str) -> Option<Entry> {
+impl CatalogEntry {
+    fn read(name: &'static str) -> Option<CatalogEntry> {
         let scenario = scenarios::find(name)?;
         let questions = scenario.steps().iter().filter(|step| step.predict.is_some()).count();
         let is_puzzle = scenario.challenge().is_some();
 
         let own_work = questions as f64 * THINKING + if is_puzzle { SOLVING } else { 0.0 };
-        let exercise = Subject::of_lesson(name).map_or(0.0, |_| ROUNDS as f64 * ROUND);
+        let exercise = ExerciseSubject::of_lesson(name).map_or(0.0, |_| ROUNDS as f64 * ROUND);
         let seconds = seconds_of_lesson(&scenario) + own_work + exercise;
         let minutes = (seconds / 60.0).round().max(1.0) as u32;
-        Some(Entry {
+        Some(CatalogEntry {
             name,
             title: scenario.title().clone(),
             about: scenario.about().clone(),
@@ -46,20 +46,20 @@ impl Entry {
     }
 }
 
-pub struct Catalog(Vec<Entry>);
+pub struct Catalog(Vec<CatalogEntry>);
 
 impl Catalog {
     pub fn read() -> Catalog {
-        Catalog(all_lessons().filter_map(Entry::read).collect())
+        Catalog(all_lessons().filter_map(CatalogEntry::read).collect())
     }
 
-    pub fn entries(&self, names: impl Iterator<Item = &'static str>) -> Vec<&Entry> {
+    pub fn entries(&self, names: impl Iterator<Item = &'static str>) -> Vec<&CatalogEntry> {
         names.filter_map(|name| self.0.iter().find(|entry| entry.name == name)).collect()
     }
 }
 
 /// How long these lessons take together.
-pub fn minutes(entries: &[&Entry]) -> u32 {
+pub fn minutes(entries: &[&CatalogEntry]) -> u32 {
     entries.iter().map(|entry| entry.minutes).sum()
 }
 

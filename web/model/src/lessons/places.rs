@@ -1,6 +1,6 @@
 //! What the course leads to besides lessons: the article, exercises, paths and the tools for teachers.
 
-use crate::course::exercise::{Exercise, Subject};
+use crate::course::exercise::{Exercise, ExerciseSubject};
 use crate::course::outline::{BEYOND, PATHS, Path};
 use crate::course::page::Page;
 use crate::exam::form::Form;
@@ -38,7 +38,7 @@ impl Place {
         Place { name: "compare", title: Key::CompareTitle, about: Key::CourseAboutCompare, route: Route::Compare }
     }
 
-    fn exercise(subject: Subject) -> Place {
+    fn exercise(subject: ExerciseSubject) -> Place {
         let route = RunAddress::new(Source::Exercise(Exercise::first(subject))).into();
         Place { name: subject.lesson(), title: subject.title(), about: Key::CourseAboutExercise, route }
     }
@@ -65,7 +65,7 @@ impl Place {
 
 fn all() -> Vec<Place> {
     let mut places = vec![Place::article(), Place::comparison()];
-    places.extend(Subject::ALL.map(Place::exercise));
+    places.extend(ExerciseSubject::ALL.map(Place::exercise));
     places.extend(PATHS.iter().chain([&BEYOND]).map(Place::path));
     places.extend([
         Place { name: "exam", title: Key::ExamTitle, about: Key::CourseAboutExam, route: Route::Exam(Form::default()) },
@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn a_topic_finds_its_exercise_and_no_path() {
-        assert_eq!(find("election"), [Place::exercise(Subject::Election)]);
+        assert_eq!(find("election"), [Place::exercise(ExerciseSubject::Election)]);
         assert_eq!(find("locks"), []);
     }
 }

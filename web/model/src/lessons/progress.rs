@@ -1,7 +1,7 @@
 //! How far a student is.
 
 use crate::action::view_options::ViewOptions;
-use crate::lessons::catalog::Entry;
+use crate::lessons::catalog::CatalogEntry;
 use zebu_core::collections::BTreeSet;
 
 /// The keys under which a browser keeps it.
@@ -21,7 +21,7 @@ pub struct CourseProgress {
 
 /// How far a student is with one lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Status {
+pub enum LessonStatus {
     New,
     Started,
     Done,
@@ -41,7 +41,7 @@ impl CourseProgress {
         CourseProgress { finished: names(stored(FINISHED)), solved: names(stored(SOLVED)), answered }
     }
 
-    pub fn status(&self, entry: &Entry) -> Status {
+    pub fn status(&self, entry: &CatalogEntry) -> LessonStatus {
         let answers = self.answered.iter().filter(|name| *name == entry.name).count();
         let is_done = match entry.is_puzzle {
             true => self.solved.contains(entry.name),
@@ -49,19 +49,19 @@ impl CourseProgress {
         };
 
         match (is_done, answers) {
-            (true, _) => Status::Done,
-            (false, 0) => Status::New,
-            (false, _) => Status::Started,
+            (true, _) => LessonStatus::Done,
+            (false, 0) => LessonStatus::New,
+            (false, _) => LessonStatus::Started,
         }
     }
 
-    pub fn count_done(&self, entries: &[&Entry]) -> usize {
-        entries.iter().filter(|entry| self.status(entry) == Status::Done).count()
+    pub fn count_done(&self, entries: &[&CatalogEntry]) -> usize {
+        entries.iter().filter(|entry| self.status(entry) == LessonStatus::Done).count()
     }
 
     /// The first of these lessons that isn't done.
-    pub fn next<'a>(&self, entries: &[&'a Entry]) -> Option<&'a Entry> {
-        entries.iter().copied().find(|entry| self.status(entry) != Status::Done)
+    pub fn next<'a>(&self, entries: &[&'a CatalogEntry]) -> Option<&'a CatalogEntry> {
+        entries.iter().copied().find(|entry| self.status(entry) != LessonStatus::Done)
     }
 }
 
@@ -78,7 +78,7 @@ mod tests {
 
         let mut progress =
             CourseProgress { answered: vec![lesson.name.into(), puzzle.name.into()], ..CourseProgress::default() };
-        assert_eq!([progress.status(lesson), progress.status(puzzle)], [Status::Started; 2]);
+        assert_eq!([progress.status(lesson), progress.status(puzzle)], [LessonStatus::Started; 2]);
 
         progress.answered = vec![lesson.name.into(); lesson.questions];
         progress.finished.insert(puzzle.name.into());

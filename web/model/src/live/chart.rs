@@ -1,6 +1,6 @@
 //! The chart of a real ensemble's past: its load, and a row for each kind of incident.
 
-use crate::charts::{Chart, Series, TimeAxis, Tone};
+use crate::charts::{Chart, ChartTone, Series, TimeAxis};
 use crate::texts::{Key, Texts};
 use std::ops::Range;
 use zebu_live::incidents::{Chronicle, Event, Incident, Kind, Load, RoleChange, Witness, Writes};
@@ -17,7 +17,7 @@ pub struct Past<'a> {
     pub now_ms: i64,
 }
 
-type Period = (Option<u32>, Option<u32>);
+type ChartPeriod = (Option<u32>, Option<u32>);
 
 impl Past<'_> {
     /// `clock` words a time of day.
@@ -30,21 +30,21 @@ impl Past<'_> {
             self.writes(),
             self.syncs(),
             self.role_changes(),
-            self.incidents(("elections", Key::PastElections), Tone::Bad, self.unjournaled(), &|one| {
+            self.incidents(("elections", Key::PastElections), ChartTone::Bad, self.unjournaled(), &|one| {
                 matches!(one.kind, Kind::Election { .. }).into()
             }),
-            self.incidents(("lost", Key::PastLost), Tone::Bad, self.unjournaled(), &|one| {
+            self.incidents(("lost", Key::PastLost), ChartTone::Bad, self.unjournaled(), &|one| {
                 let is_loss = |event: &Event| {
                     matches!(event, Event::LearnerLost(_) | Event::Unreachable { .. } | Event::StoppedServing { .. })
                 };
                 usize::from(matches!(one.kind, Kind::Lost(_)))
                     + one.parts.iter().filter(|part| is_loss(&part.event)).count()
             }),
-            self.incidents(("expired", Key::PastExpired), Tone::Bad, led, &|one| one.expired),
-            self.incidents(("slow", Key::PastSlow), Tone::Bad, self.unjournaled(), &|one| {
+            self.incidents(("expired", Key::PastExpired), ChartTone::Bad, led, &|one| one.expired),
+            self.incidents(("slow", Key::PastSlow), ChartTone::Bad, self.unjournaled(), &|one| {
                 has(one, |event| matches!(event, Event::SlowSync { .. }))
             }),
-            self.incidents(("changes", Key::PastChanges), Tone::Neutral, self.unjournaled(), &|one| {
+            self.incidents(("changes", Key::PastChanges), ChartTone::Neutral, self.unjournaled(), &|one| {
                 has(one, |event| matches!(event, Event::Started | Event::Reconfigured { .. }))
             }),
         ];
@@ -73,11 +73,11 @@ impl Past<'_> {
         let times: Vec<Range<i64>> = self.shown_changes().map(|change| change.since_ms..change.at_ms).collect();
         let count = times.len();
         let unsampled = self.unwitnessed(self.chronicle.witnesses.iter().filter(|witness| witness.is_sampled));
-        self.marks(("roles", Key::PastRoles), Tone::Neutral, unsampled, times, count)
+        self.marks(("roles", Key::PastRoles), ChartTone::Neutral, unsampled, times, count)
     }
 
     fn writes(&self) -> Series {
-        let rate = |time: Range<i64>, (writes, _): Period| {
+        let rate = |time: Range<i64>, (writes, _): ChartPeriod| {
             Some(f64::from(writes?) * 1000.0 / (time.end - time.start).max(1000) as f64)
         };
         let outages = self.shown().filter(|incident| {
@@ -86,14 +86,16 @@ impl Past<'_> {
                 || incident.kind == Kind::NoLeader && incident.writes != Writes::Unknown
         });
         let alarms = outages.map(|incident| unsigned(self.time_of(incident))).collect();
-        Series { alarms, ..self.load(("writes", Key::PastWrites), Tone::Good, &rate, &rate_in_words) }
+        Series { alarms, ..self.load(("writes", Key::PastWrites), ChartTone::Good, &rate, &rate_in_words) }
     }
 
     fn syncs(&self) -> Series {
-        let mut series =
-            self.load(("syncs", Key::PastSyncs), Tone::Neutral, &|_, (_, sync_us)| sync_us.map(f64::from), &|us| {
-                self.t.duration(us as u64)
-            });
+        let mut series = self.load(
+            ("syncs", Key::PastSyncs),
+            ChartTone::Neutral,
+            &|_, (_, sync_us)| sync_us.map(f64::from),
+            &|us| self.t.duration(us as u64),
+        );
         // Without writes there is no sync to measure.
         series.unknown = self.unjournaled();
         series
@@ -103,8 +105,8 @@ impl Past<'_> {
     fn load(
         &self,
         name: (&'static str, Key),
-        tone: Tone,
-        figure: &dyn Fn(Range<i64>, Period) -> Option<f64>,
+        tone: ChartTone,
+        figure: &dyn Fn(Range<i64>, ChartPeriod) -> Option<f64>,
         words: &dyn Fn(f64) -> String,
     ) -> Series {
         let width = ((self.span.end - self.span.start) / Load::PERIOD_MS / MAX_COLUMNS + 1) * Load::PERIOD_MS;
@@ -142,7 +144,7 @@ impl Past<'_> {
     fn incidents(
         &self,
         name: (&'static str, Key),
-        tone: Tone,
+        tone: ChartTone,
         unknown: Vec<Range<u64>>,
         count: &dyn Fn(&Incident) -> usize,
     ) -> Series {
@@ -158,7 +160,7 @@ impl Past<'_> {
     fn marks(
         &self,
         name: (&'static str, Key),
-        tone: Tone,
+        tone: ChartTone,
         unknown: Vec<Range<u64>>,
         times: Vec<Range<i64>>,
         count: usize,
@@ -175,7 +177,7 @@ impl Past<'_> {
     }
 
     /// `total` is `None` if nothing is known about the whole span.
-    fn series(&self, (key, name): (&'static str, Key), tone: Tone, total: Option<String>) -> Series {
+    fn series(&self, (key, name): (&'static str, Key), tone: ChartTone, total: Option<String>) -> Series {
         Series {
             key,
             name: self.t.t(name),

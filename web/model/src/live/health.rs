@@ -15,7 +15,7 @@ const SLOW_SYNC_US: u64 = 100_000;
 
 /// How something is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tone {
+pub enum HealthTone {
     Good,
     /// It works, but needs attention.
     Weak,
@@ -23,20 +23,20 @@ pub enum Tone {
     Unknown,
 }
 
-impl Tone {
+impl HealthTone {
     /// Its name in style rules.
     pub fn name(self) -> &'static str {
         match self {
-            Tone::Good => "good",
-            Tone::Weak => "weak",
-            Tone::Bad => "bad",
-            Tone::Unknown => "unknown",
+            HealthTone::Good => "good",
+            HealthTone::Weak => "weak",
+            HealthTone::Bad => "bad",
+            HealthTone::Unknown => "unknown",
         }
     }
 }
 
 /// Whether writes succeed now, how many more failures the ensemble survives, and which servers are at fault or short.
-pub fn headline(t: &Texts, health: &Health) -> (Tone, String) {
+pub fn headline(t: &Texts, health: &Health) -> (HealthTone, String) {
     let (mut tone, mut text) = writes_and_spare(t, health);
     let mut causes = findings(t, &health.causes);
     causes.extend(unplaced_causes(t, &health.unplaced));
@@ -49,8 +49,8 @@ pub fn headline(t: &Texts, health: &Health) -> (Tone, String) {
 
     for cause in causes {
         text = t.fill(Key::HealthBoth, &[("first", &text), ("second", &cause)]);
-        if tone == Tone::Good {
-            tone = Tone::Weak;
+        if tone == HealthTone::Good {
+            tone = HealthTone::Weak;
         }
     }
     (tone, text)
@@ -69,23 +69,25 @@ fn unplaced_causes(t: &Texts, servers: &[Unplaced]) -> Vec<String> {
     causes
 }
 
-fn writes_and_spare(t: &Texts, health: &Health) -> (Tone, String) {
+fn writes_and_spare(t: &Texts, health: &Health) -> (HealthTone, String) {
     let (tone, writes) = match health.writes {
-        WriteState::Succeed => (Tone::Good, t.t(Key::HealthWritesSucceed)),
-        WriteState::Ready => (Tone::Good, t.t(Key::HealthWritesReady)),
-        WriteState::Unknown if seem_all_down(health) => return (Tone::Bad, t.t(Key::HealthWritesNoServer)),
-        WriteState::Unknown => (Tone::Unknown, t.t(Key::HealthWritesUnknown)),
-        WriteState::NoRoom(id) => return (Tone::Bad, t.fill(Key::HealthWritesNoRoom, &[("id", &id)])),
-        WriteState::Fail => return (Tone::Bad, t.t(Key::HealthWritesFail)),
-        WriteState::NoQuorumSeen => return (Tone::Bad, t.t(Key::HealthWritesUnseen)),
-        WriteState::Wait(ms) => return (Tone::Bad, t.fill(Key::HealthWritesWait, &[("time", &length(t, ms))])),
+        WriteState::Succeed => (HealthTone::Good, t.t(Key::HealthWritesSucceed)),
+        WriteState::Ready => (HealthTone::Good, t.t(Key::HealthWritesReady)),
+        WriteState::Unknown if seem_all_down(health) => return (HealthTone::Bad, t.t(Key::HealthWritesNoServer)),
+        WriteState::Unknown => (HealthTone::Unknown, t.t(Key::HealthWritesUnknown)),
+        WriteState::NoRoom(id) => return (HealthTone::Bad, t.fill(Key::HealthWritesNoRoom, &[("id", &id)])),
+        WriteState::Fail => return (HealthTone::Bad, t.t(Key::HealthWritesFail)),
+        WriteState::NoQuorumSeen => return (HealthTone::Bad, t.t(Key::HealthWritesUnseen)),
+        WriteState::Wait(ms) => return (HealthTone::Bad, t.fill(Key::HealthWritesWait, &[("time", &length(t, ms))])),
     };
 
     let (tone, spare) = match (health.spare, health.spare_at_most) {
         (_, None | Some(0)) if health.writes == WriteState::Unknown || health.servers.is_empty() => {
             return (tone, writes);
         }
-        (_, None | Some(0)) => (if tone == Tone::Good { Tone::Weak } else { tone }, t.t(Key::HealthSpareNone)),
+        (_, None | Some(0)) => {
+            (if tone == HealthTone::Good { HealthTone::Weak } else { tone }, t.t(Key::HealthSpareNone))
+        }
         (Some(sure @ 1..), Some(most)) if sure < most => (tone, t.fill(Key::HealthSpareAtLeast, &[("n", &sure)])),
         (Some(sure @ 1..), Some(_)) => (tone, t.fill(Key::HealthSpare, &[("n", &sure)])),
         // The headline goes on with the servers that can't be asked.
@@ -107,7 +109,7 @@ pub struct Card {
     pub host: Option<String>,
     pub role: String,
     pub leads: bool,
-    pub tone: Tone,
+    pub tone: HealthTone,
     /// Zxid, lag, sync time and clients, each with whether it stands out. A server that doesn't serve has none.
     pub figures: Vec<Figure>,
     /// What is wrong, or could not be checked.
@@ -181,13 +183,13 @@ fn card(t: &Texts, health: &ServerHealth, mirror: &Mirror) -> Card {
 
     let is_affected = health.short_of.is_some() || concerns.iter().any(Concern::is_fault);
     let tone = if health.is_at_fault {
-        Tone::Bad
+        HealthTone::Bad
     } else if *state == State::Unknown && !is_probably_down {
-        Tone::Unknown
+        HealthTone::Unknown
     } else if is_probably_down || is_affected || figures.iter().any(|(_, _, stands_out)| *stands_out) {
-        Tone::Weak
+        HealthTone::Weak
     } else {
-        Tone::Good
+        HealthTone::Good
     };
 
     let is_out = health.verdict == StopVerdict::AlreadyOut || !serves(*state);
@@ -205,10 +207,10 @@ fn card(t: &Texts, health: &ServerHealth, mirror: &Mirror) -> Card {
 
 fn unplaced_card(t: &Texts, Unplaced { address, state }: &Unplaced) -> Card {
     let tone = match state {
-        State::Leader | State::Follower | State::Observer => Tone::Good,
-        State::NoLeader => Tone::Weak,
-        State::Down | State::Missing | State::SteppedAside => Tone::Bad,
-        State::Unknown => Tone::Unknown,
+        State::Leader | State::Follower | State::Observer => HealthTone::Good,
+        State::NoLeader => HealthTone::Weak,
+        State::Down | State::Missing | State::SteppedAside => HealthTone::Bad,
+        State::Unknown => HealthTone::Unknown,
     };
     Card {
         id: None,
@@ -224,13 +226,13 @@ fn unplaced_card(t: &Texts, Unplaced { address, state }: &Unplaced) -> Card {
 
 fn recorded_card(t: &Texts, mirror: &Mirror, server: &ServerView) -> Card {
     let (key, tone) = match (mirror.presence(server.id), server.state) {
-        (Presence::Unknown(_), _) => (Key::ServerUnknown, Tone::Unknown),
-        _ if server.paused => (Key::HealthPaused, Tone::Bad),
-        (_, DisplayState::Down) => (state_key(DisplayState::Down), Tone::Bad),
-        (_, DisplayState::Looking) => (Key::IslandNoLeader, Tone::Weak),
-        (_, DisplayState::Leading) => (Key::ServerLeader, Tone::Good),
-        (_, DisplayState::Following) => (Key::HealthFollower, Tone::Good),
-        (_, DisplayState::Observing) => (Key::ServerObserver, Tone::Good),
+        (Presence::Unknown(_), _) => (Key::ServerUnknown, HealthTone::Unknown),
+        _ if server.paused => (Key::HealthPaused, HealthTone::Bad),
+        (_, DisplayState::Down) => (state_key(DisplayState::Down), HealthTone::Bad),
+        (_, DisplayState::Looking) => (Key::IslandNoLeader, HealthTone::Weak),
+        (_, DisplayState::Leading) => (Key::ServerLeader, HealthTone::Good),
+        (_, DisplayState::Following) => (Key::HealthFollower, HealthTone::Good),
+        (_, DisplayState::Observing) => (Key::ServerObserver, HealthTone::Good),
     };
     let mut remarks = Vec::new();
     if let Presence::Unknown(why) = mirror.presence(server.id) {
@@ -242,8 +244,8 @@ fn recorded_card(t: &Texts, mirror: &Mirror, server: &ServerView) -> Card {
         host: knowledge::host(mirror, server.id),
         role: t.t(key),
         leads: key == Key::ServerLeader,
-        tone: if tone == Tone::Good && !server.serving { Tone::Weak } else { tone },
-        figures: if tone == Tone::Good { figures_of(t, mirror, server.id, None) } else { Vec::new() },
+        tone: if tone == HealthTone::Good && !server.serving { HealthTone::Weak } else { tone },
+        figures: if tone == HealthTone::Good { figures_of(t, mirror, server.id, None) } else { Vec::new() },
         remarks,
         can_stop: None,
     }
@@ -415,15 +417,15 @@ mod tests {
         );
         assert_eq!(
             headline(&t, &outage),
-            (Tone::Bad, "Writes fail: there is no working quorum. Servers 1 and 2 are down.".into())
+            (HealthTone::Bad, "Writes fail: there is no working quorum. Servers 1 and 2 are down.".into())
         );
 
         let cards = cards(&t, &outage, &Mirror::default());
-        assert!(cards.iter().map(|card| card.tone).eq([Tone::Bad, Tone::Bad, Tone::Weak]));
+        assert!(cards.iter().map(|card| card.tone).eq([HealthTone::Bad, HealthTone::Bad, HealthTone::Weak]));
         assert!(cards.iter().all(|card| card.can_stop.is_none() && card.remarks.is_empty()));
 
         let (tone, text) = headline(&t, &health(WriteState::Succeed, Some(1), vec![down(5)]));
-        assert!(tone == Tone::Weak && text.ends_with("1 more failure. Server 5 is down."), "{text}");
+        assert!(tone == HealthTone::Weak && text.ends_with("1 more failure. Server 5 is down."), "{text}");
     }
 
     #[test]
@@ -431,7 +433,7 @@ mod tests {
         let guessed = server(2, State::Unknown, &[Concern::ProbablyDown("b:2181".into())], false);
         let servers = vec![server(1, State::Down, &[Concern::Down], true), guessed];
         let (tone, text) = headline(&Texts::load(Lang::En), &health(WriteState::Unknown, None, servers));
-        assert!(tone == Tone::Bad && text.starts_with("No server answers"), "{text}");
+        assert!(tone == HealthTone::Bad && text.starts_with("No server answers"), "{text}");
     }
 
     #[test]
@@ -439,7 +441,7 @@ mod tests {
         let unplaced = [("a:2181", State::Down), ("b:2181", State::NoLeader)];
         let unplaced = unplaced.map(|(address, state)| Unplaced { address: address.into(), state });
         let (tone, text) = headline(&Texts::load(Lang::En), &Health::without_members(unplaced.into()));
-        assert!(tone == Tone::Bad && text.ends_with(" a:2181 is down."), "{text}");
+        assert!(tone == HealthTone::Bad && text.ends_with(" a:2181 is down."), "{text}");
     }
 
     #[test]
@@ -448,7 +450,10 @@ mod tests {
         let short = ServerHealth { short_of, ..server(2, State::Follower, &[Concern::NoRoom], false) };
 
         let (tone, text) = headline(&Texts::load(Lang::En), &health(WriteState::Succeed, Some(1), vec![short]));
-        assert!(tone == Tone::Weak && text.ends_with("1 more failure. No room for more data on server 2."), "{text}");
+        assert!(
+            tone == HealthTone::Weak && text.ends_with("1 more failure. No room for more data on server 2."),
+            "{text}"
+        );
     }
 
     #[test]
@@ -458,14 +463,14 @@ mod tests {
             headline(&Texts::load(Lang::En), &Health { spare_at_most, ..health(writes, spare, servers) })
         };
         for (found, tone, ending) in [
-            (said(WriteState::Unknown, None, Some(0)), Tone::Unknown, "whether writes succeed."),
-            (said(WriteState::Succeed, Some(2), Some(2)), Tone::Good, "survives 2 more failures."),
-            (said(WriteState::Succeed, Some(1), Some(4)), Tone::Good, "survives at least 1 more failure."),
-            (said(WriteState::Ready, Some(0), Some(0)), Tone::Weak, "One more failure can stop them."),
-            (said(WriteState::Succeed, Some(0), Some(1)), Tone::Good, "Writes succeed."),
-            (said(WriteState::Wait(4000), Some(1), Some(1)), Tone::Bad, "for at least 4.0 s."),
-            (said(WriteState::NoRoom(ServerId(2)), Some(1), Some(1)), Tone::Bad, "server 2 has no room."),
-            (said(WriteState::Fail, None, None), Tone::Bad, "no working quorum."),
+            (said(WriteState::Unknown, None, Some(0)), HealthTone::Unknown, "whether writes succeed."),
+            (said(WriteState::Succeed, Some(2), Some(2)), HealthTone::Good, "survives 2 more failures."),
+            (said(WriteState::Succeed, Some(1), Some(4)), HealthTone::Good, "survives at least 1 more failure."),
+            (said(WriteState::Ready, Some(0), Some(0)), HealthTone::Weak, "One more failure can stop them."),
+            (said(WriteState::Succeed, Some(0), Some(1)), HealthTone::Good, "Writes succeed."),
+            (said(WriteState::Wait(4000), Some(1), Some(1)), HealthTone::Bad, "for at least 4.0 s."),
+            (said(WriteState::NoRoom(ServerId(2)), Some(1), Some(1)), HealthTone::Bad, "server 2 has no room."),
+            (said(WriteState::Fail, None, None), HealthTone::Bad, "no working quorum."),
         ] {
             assert!(found.0 == tone && found.1.ends_with(ending), "{found:?}");
         }

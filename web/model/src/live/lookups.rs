@@ -25,7 +25,7 @@ const FIRST_HOSTS: usize = 8;
 const MORE_HOSTS: usize = 5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Topic {
+pub enum LookupTopic {
     Health,
     Tree,
     Znode,
@@ -39,17 +39,17 @@ pub enum Topic {
     Part,
 }
 
-impl Topic {
-    pub const ALL: [Topic; 9] = [
-        Topic::Health,
-        Topic::Tree,
-        Topic::Znode,
-        Topic::Applications,
-        Topic::Hosts,
-        Topic::Refusals,
-        Topic::Subtrees,
-        Topic::Incidents,
-        Topic::Part,
+impl LookupTopic {
+    pub const ALL: [LookupTopic; 9] = [
+        LookupTopic::Health,
+        LookupTopic::Tree,
+        LookupTopic::Znode,
+        LookupTopic::Applications,
+        LookupTopic::Hosts,
+        LookupTopic::Refusals,
+        LookupTopic::Subtrees,
+        LookupTopic::Incidents,
+        LookupTopic::Part,
     ];
 }
 
@@ -62,30 +62,30 @@ pub struct Lookup {
 }
 
 /// `None` until the first answer.
-pub type Answer<T> = Option<Known<Rc<T>>>;
+pub type LookupAnswer<T> = Option<Known<Rc<T>>>;
 
 #[derive(Default)]
 pub struct Lookups {
-    pub health: Answer<Health>,
+    pub health: LookupAnswer<Health>,
     /// The user has asked for a probe, which has no answer yet.
     pub is_probing: bool,
-    pub tree: Answer<Branches>,
+    pub tree: LookupAnswer<Branches>,
     /// With the address of its question.
-    pub znode: (String, Answer<Details>),
-    pub applications: Answer<Applications>,
-    pub hosts: Answer<HostTable>,
+    pub znode: (String, LookupAnswer<Details>),
+    pub applications: LookupAnswer<Applications>,
+    pub hosts: LookupAnswer<HostTable>,
     /// The text in the field above that table.
     pub sought_client: String,
     /// How often the user has asked for more of its rows.
     more_hosts: u32,
-    pub refusals: Answer<HostTable>,
-    pub subtrees: Answer<Subtrees>,
-    pub incidents: Answer<Chronicle>,
-    requests: [Request; Topic::ALL.len()],
+    pub refusals: LookupAnswer<HostTable>,
+    pub subtrees: LookupAnswer<Subtrees>,
+    pub incidents: LookupAnswer<Chronicle>,
+    requests: [LookupRequest; LookupTopic::ALL.len()],
 }
 
 #[derive(Default)]
-struct Request {
+struct LookupRequest {
     address: String,
     is_under_way: bool,
     /// When it was sent, and when it was last seen under way, by the browser's clock.
@@ -96,11 +96,11 @@ struct Request {
 impl Lookups {
     /// Returns the address to ask now, if there is one. An answer that is no longer wanted is dropped, so that it is never
     /// shown later as if it were new.
-    pub fn due(&mut self, topic: Topic, wanted: Option<Lookup>, now_ms: f64) -> Option<String> {
+    pub fn due(&mut self, topic: LookupTopic, wanted: Option<Lookup>, now_ms: f64) -> Option<String> {
         let request = &mut self.requests[topic as usize];
         if request.is_under_way {
             request.busy_at = now_ms;
-            if topic == Topic::Health && now_ms - request.sent_at > HEALTH_OVERDUE_MS {
+            if topic == LookupTopic::Health && now_ms - request.sent_at > HEALTH_OVERDUE_MS {
                 self.health = None;
             }
             return None;
@@ -111,28 +111,28 @@ impl Lookups {
             self.forget(topic);
             return None;
         };
-        if topic == Topic::Health && now_ms - request.busy_at > HEALTH_HOLDS_MS {
+        if topic == LookupTopic::Health && now_ms - request.busy_at > HEALTH_HOLDS_MS {
             self.health = None;
         }
 
         let is_due = address != request.address || now_ms - request.busy_at >= every_ms;
         is_due.then(|| {
-            *request = Request { address: address.clone(), is_under_way: true, sent_at: now_ms, busy_at: now_ms };
+            *request = LookupRequest { address: address.clone(), is_under_way: true, sent_at: now_ms, busy_at: now_ms };
             address
         })
     }
 
-    fn forget(&mut self, topic: Topic) {
+    fn forget(&mut self, topic: LookupTopic) {
         match topic {
-            Topic::Health => (self.health, self.is_probing) = (None, false),
-            Topic::Tree => self.tree = None,
-            Topic::Znode => self.znode.1 = None,
-            Topic::Applications => self.applications = None,
-            Topic::Hosts => (self.hosts, self.sought_client, self.more_hosts) = (None, String::new(), 0),
-            Topic::Refusals => self.refusals = None,
-            Topic::Subtrees => self.subtrees = None,
+            LookupTopic::Health => (self.health, self.is_probing) = (None, false),
+            LookupTopic::Tree => self.tree = None,
+            LookupTopic::Znode => self.znode.1 = None,
+            LookupTopic::Applications => self.applications = None,
+            LookupTopic::Hosts => (self.hosts, self.sought_client, self.more_hosts) = (None, String::new(), 0),
+            LookupTopic::Refusals => self.refusals = None,
+            LookupTopic::Subtrees => self.subtrees = None,
             // The past stays true.
-            Topic::Incidents | Topic::Part => {}
+            LookupTopic::Incidents | LookupTopic::Part => {}
         }
     }
 
@@ -158,28 +158,28 @@ impl Lookups {
     }
 
     /// Takes a response. Returns false if nobody has asked for it.
-    pub fn take(&mut self, topic: Topic, response: &Result<Vec<u8>, String>) -> bool {
+    pub fn take(&mut self, topic: LookupTopic, response: &Result<Vec<u8>, String>) -> bool {
         let request = &mut self.requests[topic as usize];
         if !std::mem::take(&mut request.is_under_way) {
             return false;
         }
 
         match topic {
-            Topic::Health => {
+            LookupTopic::Health => {
                 self.is_probing &= request.address != PROBE;
                 self.health = Some(parse(response).map(Rc::new));
             }
-            Topic::Tree => self.tree = Some(parse(response).and_then(Branches::new).map(Rc::new)),
-            Topic::Znode => self.znode = (request.address.clone(), Some(parse(response).map(Rc::new))),
-            Topic::Applications => self.applications = Some(parse(response).map(Rc::new)),
-            Topic::Hosts => self.hosts = Some(parse(response).map(Rc::new)),
-            Topic::Refusals => self.refusals = Some(parse(response).map(Rc::new)),
-            Topic::Subtrees => self.subtrees = Some(parse(response).map(Rc::new)),
-            Topic::Incidents => {
+            LookupTopic::Tree => self.tree = Some(parse(response).and_then(Branches::new).map(Rc::new)),
+            LookupTopic::Znode => self.znode = (request.address.clone(), Some(parse(response).map(Rc::new))),
+            LookupTopic::Applications => self.applications = Some(parse(response).map(Rc::new)),
+            LookupTopic::Hosts => self.hosts = Some(parse(response).map(Rc::new)),
+            LookupTopic::Refusals => self.refusals = Some(parse(response).map(Rc::new)),
+            LookupTopic::Subtrees => self.subtrees = Some(parse(response).map(Rc::new)),
+            LookupTopic::Incidents => {
                 let earlier = self.incidents.take().filter(Result::is_ok);
                 self.incidents = Some(parse(response).map(Rc::new).or_else(|why| earlier.unwrap_or(Err(why))));
             }
-            Topic::Part => {}
+            LookupTopic::Part => {}
         }
         true
     }
@@ -215,7 +215,7 @@ mod tests {
 
     #[test]
     fn one_question_is_under_way_at_a_time_and_an_unwanted_answer_is_dropped() {
-        let (mut lookups, topic) = (Lookups::default(), Topic::Applications);
+        let (mut lookups, topic) = (Lookups::default(), LookupTopic::Applications);
         let wanted = |address: &str| Some(Lookup { address: address.into(), every_ms: 1000.0 });
         assert_eq!(lookups.due(topic, wanted("a"), 0.0).as_deref(), Some("a"));
         assert_eq!(lookups.due(topic, wanted("b"), 5000.0), None);
@@ -232,7 +232,7 @@ mod tests {
     fn the_last_health_is_dropped_while_the_next_is_overdue() {
         let mut lookups = Lookups { health: Some(Err(Unknown::Denied)), ..Lookups::default() };
         let is_shown = [0.0, 4000.0, 11_000.0].map(|now_ms| {
-            lookups.due(Topic::Health, Some(Lookup { address: "a".into(), every_ms: 1000.0 }), now_ms);
+            lookups.due(LookupTopic::Health, Some(Lookup { address: "a".into(), every_ms: 1000.0 }), now_ms);
             lookups.health.is_some()
         });
         assert_eq!(is_shown, [true, true, false]);

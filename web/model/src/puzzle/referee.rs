@@ -36,7 +36,7 @@ pub enum Miss {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum MoveRefusal {
     Fault,
     Request,
 }
@@ -72,9 +72,9 @@ impl Referee {
         })
     }
 
-    pub fn refusal(&self, command: &Command) -> Option<Refusal> {
+    pub fn refusal(&self, command: &Command) -> Option<MoveRefusal> {
         if !self.challenge.allows(command) {
-            return Some(Refusal::Fault);
+            return Some(MoveRefusal::Fault);
         }
 
         let puzzle = self.puzzle.filter(|puzzle| !puzzle.allows_other_writes)?;
@@ -87,7 +87,7 @@ impl Referee {
             Command::RunRecipe { .. } | Command::ControlRecipe { .. } | Command::CloseSession { .. } => false,
             _ => true,
         };
-        (!is_allowed).then_some(Refusal::Request)
+        (!is_allowed).then_some(MoveRefusal::Request)
     }
 
     /// For how many seconds a goal that has to last has held, and for how many it has to.

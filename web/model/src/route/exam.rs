@@ -2,7 +2,7 @@
 //! were typed, so a damaged link opens too, and its mistakes are shown at their fields.
 
 use super::{MAX_QUOTE_LENGTH, options, percent_encoded, readable};
-use crate::exam::form::{Field, Form, MAX_PROPOSERS, PROTOCOLS, paxos};
+use crate::exam::form::{ExamField, Form, MAX_PROPOSERS, PROTOCOLS, paxos};
 use crate::settings::SERVERS;
 use crate::texts::protocols::protocol_key;
 use zebu_core::id::ServerId;
@@ -30,8 +30,8 @@ fn read_option(form: &mut Form, option: &str) -> Option<()> {
         "stopped" => _ = form.stopped.insert(server(value)?),
         "answer" => form.is_asked = true,
         _ => {
-            let place = |field: Field| Some((server(key.strip_prefix(field.name())?)?, field));
-            form.typed.insert(Field::ALL.into_iter().find_map(place)?, readable(&value.replace('+', " ")));
+            let place = |field: ExamField| Some((server(key.strip_prefix(field.name())?)?, field));
+            form.typed.insert(ExamField::ALL.into_iter().find_map(place)?, readable(&value.replace('+', " ")));
         }
     }
     Some(())

@@ -2,7 +2,7 @@
 
 use super::writer::AddressWriter;
 use super::{RouteError, options, wrong};
-use crate::course::exercise::{Exercise, ROUNDS, Subject};
+use crate::course::exercise::{Exercise, ExerciseSubject, ROUNDS};
 use crate::settings::{OBSERVERS, SERVERS};
 use crate::texts::protocols::{PROTOCOLS, protocol_key};
 use std::fmt;
@@ -122,7 +122,7 @@ impl RunAddress {
                 Source::Saved { link: link.into(), scenario: own.last().map(name).transpose()? }
             }
             ("turn", lesson) => {
-                Source::Exercise(parse_exercise(Subject::of_lesson(lesson).ok_or_else(|| wrong(path))?, &own)?)
+                Source::Exercise(parse_exercise(ExerciseSubject::of_lesson(lesson).ok_or_else(|| wrong(path))?, &own)?)
             }
             ("run", _) => {
                 let address = format!("#/{path}?{}", own.join("&"));
@@ -134,7 +134,7 @@ impl RunAddress {
     }
 }
 
-fn parse_exercise(subject: Subject, options: &[&str]) -> Result<Exercise, RouteError> {
+fn parse_exercise(subject: ExerciseSubject, options: &[&str]) -> Result<Exercise, RouteError> {
     let mut exercise = Exercise::first(subject);
     for option in options {
         let understood = match option.split_once('=') {

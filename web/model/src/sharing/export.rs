@@ -30,7 +30,7 @@ fn host(place: Place) -> String {
 }
 
 /// Where something happened, and the message in it: sent here, or arrived here.
-enum Happening {
+enum ExportedEvent {
     Sent(u64),
     Arrived(u64),
     Local,
@@ -41,11 +41,11 @@ fn line(event: &TraceEvent) -> String {
     event.to_string()
 }
 
-fn happening(event: &TraceEvent) -> Option<(Place, Happening)> {
-    let server = |id| Some((Place::Server(id), Happening::Local));
+fn happening(event: &TraceEvent) -> Option<(Place, ExportedEvent)> {
+    let server = |id| Some((Place::Server(id), ExportedEvent::Local));
     match event {
-        TraceEvent::Sent { id, from, .. } => Some((*from, Happening::Sent(*id))),
-        TraceEvent::Delivered { id, to, .. } => Some((*to, Happening::Arrived(*id))),
+        TraceEvent::Sent { id, from, .. } => Some((*from, ExportedEvent::Sent(*id))),
+        TraceEvent::Delivered { id, to, .. } => Some((*to, ExportedEvent::Arrived(*id))),
         TraceEvent::Started { server: id }
         | TraceEvent::Stopped { server: id, .. }
         | TraceEvent::Halted { server: id, .. }
@@ -54,7 +54,7 @@ fn happening(event: &TraceEvent) -> Option<(Place, Happening)> {
         | TraceEvent::Note { server: id, .. }
         | TraceEvent::Synced { server: id, .. } => server(*id),
         TraceEvent::Asked { client, .. } | TraceEvent::Answered { client, .. } => {
-            Some((Place::Client(*client), Happening::Local))
+            Some((Place::Client(*client), ExportedEvent::Local))
         }
         _ => None,
     }
@@ -68,7 +68,7 @@ pub fn shiviz(records: &[TraceRecord]) -> String {
     for record in records {
         let Some((place, what)) = happening(&record.event) else { continue };
         let sent = match what {
-            Happening::Arrived(id) => messages.remove(&id),
+            ExportedEvent::Arrived(id) => messages.remove(&id),
             _ => None,
         };
         let clock = clocks.entry(place).or_default();
@@ -77,7 +77,7 @@ pub fn shiviz(records: &[TraceRecord]) -> String {
             *known = n.max(*known);
         }
         *clock.entry(place).or_default() += 1;
-        if let Happening::Sent(id) = what {
+        if let ExportedEvent::Sent(id) = what {
             messages.insert(id, clock.clone());
         }
         let parts: Vec<String> = clock.iter().map(|(of, n)| format!("\"{}\":{n}", host(*of))).collect();

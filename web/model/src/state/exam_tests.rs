@@ -2,7 +2,7 @@
 
 use super::State;
 use crate::action::{Action, Dialog, TimeAction};
-use crate::exam::form::{Field, FormEdit};
+use crate::exam::form::{ExamField, FormEdit};
 use crate::history::outcomes::OutcomeKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::initial_state::StateField;
@@ -18,7 +18,11 @@ fn the_address_keeps_what_was_typed_even_if_it_is_wrong() {
     let mut state = State::at(ADDRESS);
     assert_eq!((state.dialog, state.location().address().as_str()), (Some(Dialog::Exam), ADDRESS));
 
-    state.act(Action::Exam(FormEdit::Type(ServerId(2), Field::Disk(StateField::Log), "1+1 & <纪元> 100%#?".into())));
+    state.act(Action::Exam(FormEdit::Type(
+        ServerId(2),
+        ExamField::Disk(StateField::Log),
+        "1+1 & <纪元> 100%#?".into(),
+    )));
     assert!(state.navigation.exam.read().is_err());
     assert_eq!(State::at(&state.location().address()).navigation.exam, state.navigation.exam);
 }

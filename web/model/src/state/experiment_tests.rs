@@ -5,7 +5,7 @@ use crate::lessons::scenario_file;
 use crate::sharing::export;
 use crate::state::State;
 use crate::texts::{Lang, Texts, failures};
-use zebu_core::explore::{ExperimentSpec, Exploration, Options};
+use zebu_core::explore::{ExperimentSpec, Exploration, ReportOptions};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Location, Preset};
 use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, FaultSpec};
@@ -166,7 +166,7 @@ fn step_passes_over_the_load_to_the_fault_and_its_consequences() {
 #[test]
 fn a_run_from_a_report_shows_nothing_of_its_failure_before_it_names_it() {
     let deployment = Preset::TwoSites.deployment();
-    let mut options = Options::default();
+    let mut options = ReportOptions::default();
     options.seeds = 1;
     let exploration = Exploration::new(&deployment, options).unwrap();
     let tasks = (0..).map_while(|number| serde_json::to_value(exploration.task(number)?).ok());

@@ -5,7 +5,7 @@ use crate::action::Action;
 use crate::drawing::{Drawing, Group, check, glide, overlap};
 use crate::pictures::SMALL_TYPE;
 use crate::pictures::stage::placement::LayoutCache;
-use crate::pictures::stage::traffic::Playhead;
+use crate::pictures::stage::traffic::DrawnMoment;
 use crate::pictures::stage::{Marks, Stage};
 use crate::state::State;
 use crate::texts::Lang;
@@ -113,7 +113,7 @@ fn judged_frame(state: &mut State) -> Option<&'static str> {
 struct Screen {
     cache: LayoutCache,
     stage: Option<(Rc<WorldView>, Stage)>,
-    shown: Option<(Rc<Group>, Playhead)>,
+    shown: Option<(Rc<Group>, DrawnMoment)>,
 }
 
 impl Screen {
@@ -131,7 +131,7 @@ impl Screen {
             (state.view().clone(), stage)
         });
 
-        let playhead = Playhead { now: state.player().playhead().micros(), is_reduced: false };
+        let playhead = DrawnMoment { now: state.player().playhead().micros(), is_reduced: false };
         let mut frame = stage.traffic.over(&stage.drawing.root, playhead);
         if let Some((shown, before)) = &self.shown {
             frame = glide::advance(shown, &frame, 0.1, stage.traffic.haste(*before, playhead));

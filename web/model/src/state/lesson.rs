@@ -4,7 +4,7 @@
 //! All of this is read from the timeline, so it also holds after a jump in time, on a branch, and in a link.
 
 use crate::action::{Action, Filming, TimeAction, View};
-use crate::course::exercise::{Exercise, Subject};
+use crate::course::exercise::{Exercise, ExerciseSubject};
 use crate::history::driver::{Driver, ScenarioOutcome};
 use crate::history::run_until::Goal;
 use crate::history::timeline::Timeline;
@@ -14,7 +14,7 @@ use crate::puzzle::ladder::Puzzle;
 use crate::puzzle::referee::Referee;
 use crate::state::effect::Effect;
 use crate::state::playback::Playback;
-use crate::state::puzzle::Attempt;
+use crate::state::puzzle::PuzzleAttempt;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{Run, RunAction, Setup};
 
@@ -26,7 +26,7 @@ pub struct OpenLesson {
     pub(super) lesson: Lesson,
     /// A file may have the name of a built-in lesson.
     pub(super) is_built_in: bool,
-    pub(super) attempt: Attempt,
+    pub(super) attempt: PuzzleAttempt,
     /// The exercise that it was made from, and the student's server.
     pub(super) exercise: Option<(Exercise, ServerId)>,
     pub(super) guide: Guide,
@@ -42,7 +42,7 @@ impl OpenLesson {
         OpenLesson {
             lesson,
             is_built_in,
-            attempt: Attempt::default(),
+            attempt: PuzzleAttempt::default(),
             exercise: None,
             guide: Guide::Off,
             read: None,
@@ -67,7 +67,7 @@ impl OpenLesson {
     pub(super) fn next_exercise(&self) -> Option<Exercise> {
         match self.exercise() {
             Some(exercise) => exercise.next_round(),
-            None => Subject::of_lesson(self.course_name()?).map(Exercise::first),
+            None => ExerciseSubject::of_lesson(self.course_name()?).map(Exercise::first),
         }
     }
 

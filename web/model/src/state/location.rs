@@ -28,7 +28,7 @@ pub enum Screen {
 
 /// Changes when the address of a screen has to. Unlike the address, it is cheap enough for every frame.
 #[derive(Debug, PartialEq)]
-pub struct Position {
+pub struct ScreenPosition {
     branch: u32,
     commands: usize,
     bookmarks: usize,
@@ -71,8 +71,8 @@ impl Location<'_> {
     }
 
     /// `None` on the way to another moment.
-    pub fn position(&self) -> Option<Position> {
-        (self.time.goal().is_none() && !self.playback.is_dragging()).then(|| Position {
+    pub fn position(&self) -> Option<ScreenPosition> {
+        (self.time.goal().is_none() && !self.playback.is_dragging()).then(|| ScreenPosition {
             branch: self.playback.timeline.branch(),
             commands: self.playback.timeline.commands().len(),
             bookmarks: self.time.bookmarks.len(),

@@ -5,7 +5,7 @@ use crate::action::view_options::{ViewAction, ViewOptions};
 use crate::action::{TreeAction, View};
 use crate::live::branches::Branches;
 use crate::live::knowledge;
-use crate::live::lookups::{Answer, Lookup, Lookups, PROBE, Topic, escaped};
+use crate::live::lookups::{Lookup, LookupAnswer, LookupTopic, Lookups, PROBE, escaped};
 use crate::state::live::Live;
 use crate::state::playback::Playback;
 use zebu_core::id::ServerId;
@@ -27,37 +27,41 @@ impl Live {
         mirror: Option<&Mirror>,
         options: &ViewOptions,
         now_ms: f64,
-    ) -> Vec<(Topic, String)> {
+    ) -> Vec<(LookupTopic, String)> {
         let due = |topic| {
             let wanted = self.question_about(topic, mirror, options);
             Some((topic, self.lookups.due(topic, wanted, now_ms)?))
         };
-        Topic::ALL.into_iter().filter_map(due).collect()
+        LookupTopic::ALL.into_iter().filter_map(due).collect()
     }
 
-    fn question_about(&self, topic: Topic, mirror: Option<&Mirror>, options: &ViewOptions) -> Option<Lookup> {
+    fn question_about(&self, topic: LookupTopic, mirror: Option<&Mirror>, options: &ViewOptions) -> Option<Lookup> {
         let view = options.view;
         let shows = |wanted| view == wanted && self.is_now();
         let (address, every_ms) = match topic {
-            Topic::Health if self.is_now() && self.lookups.is_probing => (PROBE.into(), 0.0),
-            Topic::Health if self.is_now() => ("live/health".into(), OFTEN),
+            LookupTopic::Health if self.is_now() && self.lookups.is_probing => (PROBE.into(), 0.0),
+            LookupTopic::Health if self.is_now() => ("live/health".into(), OFTEN),
             // A search may take the server seconds.
-            Topic::Tree if shows(View::Tree) && options.tree.query().is_some() => {
+            LookupTopic::Tree if shows(View::Tree) && options.tree.query().is_some() => {
                 (tree_address(mirror?, &options.tree)?, f64::INFINITY)
             }
-            Topic::Tree if shows(View::Tree) => (tree_address(mirror?, &options.tree)?, OFTEN),
-            Topic::Znode if shows(View::Tree) || shows(View::Stage) => (znode_address(&options.tree)?, SOMETIMES),
-            Topic::Applications if shows(View::Applications) => ("live/applications".into(), OFTEN),
-            Topic::Hosts if shows(View::Applications) => (self.lookups.hosts_address(), SOMETIMES),
-            Topic::Refusals if shows(View::Health) => ("live/refusals".into(), RARELY),
-            Topic::Subtrees if shows(View::Applications) => ("live/subtrees".into(), RARELY),
-            Topic::Incidents if self.is_connected() => {
+            LookupTopic::Tree if shows(View::Tree) => (tree_address(mirror?, &options.tree)?, OFTEN),
+            LookupTopic::Znode if shows(View::Tree) || shows(View::Stage) => (znode_address(&options.tree)?, SOMETIMES),
+            LookupTopic::Applications if shows(View::Applications) => ("live/applications".into(), OFTEN),
+            LookupTopic::Hosts if shows(View::Applications) => (self.lookups.hosts_address(), SOMETIMES),
+            LookupTopic::Refusals if shows(View::Health) => ("live/refusals".into(), RARELY),
+            LookupTopic::Subtrees if shows(View::Applications) => ("live/subtrees".into(), RARELY),
+            LookupTopic::Incidents if self.is_connected() => {
                 let is_urgent = view == View::Incidents || self.lookups.has_no_leader();
                 ("live/incidents".into(), if is_urgent { OFTEN } else { RARELY })
             }
-            Topic::Part => (format!("live/events?at={}", self.to_load?), 0.0),
-            Topic::Health | Topic::Tree | Topic::Znode | Topic::Applications | Topic::Incidents => return None,
-            Topic::Hosts | Topic::Refusals | Topic::Subtrees => return None,
+            LookupTopic::Part => (format!("live/events?at={}", self.to_load?), 0.0),
+            LookupTopic::Health
+            | LookupTopic::Tree
+            | LookupTopic::Znode
+            | LookupTopic::Applications
+            | LookupTopic::Incidents => return None,
+            LookupTopic::Hosts | LookupTopic::Refusals | LookupTopic::Subtrees => return None,
         };
         Some(Lookup { address, every_ms })
     }
@@ -86,7 +90,7 @@ impl Live {
     }
 
     /// What the servers have said about the open znode. `None` unless they can be asked.
-    pub(super) fn znode_details(&self, options: &TreeOptions) -> Option<Answer<Details>> {
+    pub(super) fn znode_details(&self, options: &TreeOptions) -> Option<LookupAnswer<Details>> {
         let (address, answer) = &self.current_answers()?.znode;
         let is_about_open_znode = Some(address) == znode_address(options).as_ref();
         Some(if is_about_open_znode { answer.clone() } else { None })

@@ -101,7 +101,7 @@ mod welcome_tests;
 mod wording_tests;
 
 pub use layout::OpenPanels;
-pub use location::{Position, Screen};
+pub use location::{Screen, ScreenPosition};
 pub use mode::Mode;
 pub use navigation::Onward;
 pub use notice::Notice;

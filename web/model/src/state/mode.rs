@@ -8,7 +8,7 @@ use crate::lessons::storyboard::Lesson;
 use crate::state::lesson::{Guide, OpenLesson};
 use crate::state::live::Live;
 use crate::state::playback::Playback;
-use crate::state::puzzle::Attempt;
+use crate::state::puzzle::PuzzleAttempt;
 use crate::state::welcome::Welcome;
 use crate::state::what_if::WhatIf;
 use crate::texts::{Lang, Texts};
@@ -61,11 +61,11 @@ impl Mode {
         if let Mode::Live(live) = self { Some(live) } else { None }
     }
 
-    pub(super) fn attempt_mut(&mut self) -> Option<&mut Attempt> {
+    pub(super) fn attempt_mut(&mut self) -> Option<&mut PuzzleAttempt> {
         self.lesson_mut().map(|open| &mut open.attempt)
     }
 
-    pub fn attempt(&self) -> Attempt {
+    pub fn attempt(&self) -> PuzzleAttempt {
         self.lesson().map_or_default(|open| open.attempt)
     }
 

@@ -29,7 +29,7 @@ const HIGH_SPEED: i8 = 2;
 const WEIGHT_AT_HIGH_SPEED: u8 = 4;
 
 /// What the headline is about.
-enum Topic<'a> {
+enum HeadlineTopic<'a> {
     Wave(&'a Wave),
     Situation(Situation),
     FastForward(TopicCounts),
@@ -82,14 +82,16 @@ impl<'a> Narrator<'a> {
         }
 
         match self.topic() {
-            Topic::Wave(wave) => self.caption_of_wave(wave),
-            Topic::Situation(situation) => self.caption_of_situation(&situation),
-            Topic::FastForward(summary) => Caption { text: summary.fast_forward(self.texts), why: String::new() },
-            Topic::Nothing if self.mode.what_if().is_some() => {
+            HeadlineTopic::Wave(wave) => self.caption_of_wave(wave),
+            HeadlineTopic::Situation(situation) => self.caption_of_situation(&situation),
+            HeadlineTopic::FastForward(summary) => {
+                Caption { text: summary.fast_forward(self.texts), why: String::new() }
+            }
+            HeadlineTopic::Nothing if self.mode.what_if().is_some() => {
                 Caption { text: self.texts.t(Key::LiveContinued), why: self.texts.t(Key::LiveContinuedWhy) }
             }
-            Topic::Nothing if self.is_playing() => Caption::default(),
-            Topic::Nothing => captions::before_all(self.texts),
+            HeadlineTopic::Nothing if self.is_playing() => Caption::default(),
+            HeadlineTopic::Nothing => captions::before_all(self.texts),
         }
     }
 
@@ -298,40 +300,40 @@ impl<'a> Narrator<'a> {
     /// A server of the side that the headline is about.
     pub(super) fn side(self) -> Option<ServerId> {
         match self.topic() {
-            Topic::Wave(wave) => wave.server(),
-            Topic::Situation(situation) => situation.server(),
-            Topic::FastForward(_) | Topic::Nothing => None,
+            HeadlineTopic::Wave(wave) => wave.server(),
+            HeadlineTopic::Situation(situation) => situation.server(),
+            HeadlineTopic::FastForward(_) | HeadlineTopic::Nothing => None,
         }
     }
 
     /// The wave that the headline is about.
     pub(super) fn wave(self) -> Option<&'a Wave> {
-        if let Topic::Wave(wave) = self.topic() { Some(wave) } else { None }
+        if let HeadlineTopic::Wave(wave) = self.topic() { Some(wave) } else { None }
     }
 
-    fn topic(self) -> Topic<'a> {
+    fn topic(self) -> HeadlineTopic<'a> {
         let timeline = &self.playback.timeline;
         let mut waves = told_waves(timeline, self.texts).peekable();
         let told = self.playback.player.subject();
         if waves.peek().is_none() || (told == HeadlineSubject::Nothing && self.is_playing()) {
-            return Topic::Nothing;
+            return HeadlineTopic::Nothing;
         }
 
         let wave = match told {
             _ if self.is_playing() && plays_in_real_time(timeline) => waves.find(|wave| self.lasts(wave)),
             _ if self.is_at_high_speed() => match self.situation() {
-                Some(situation) => return Topic::Situation(situation),
+                Some(situation) => return HeadlineTopic::Situation(situation),
                 None => waves.find(|wave| wave.weight() >= WEIGHT_AT_HIGH_SPEED),
             },
-            HeadlineSubject::FastForward(summary) => return Topic::FastForward(summary),
+            HeadlineSubject::FastForward(summary) => return HeadlineTopic::FastForward(summary),
             HeadlineSubject::Situation => match self.situation() {
-                Some(situation) => return Topic::Situation(situation),
+                Some(situation) => return HeadlineTopic::Situation(situation),
                 None => waves.next(),
             },
             HeadlineSubject::Held(_) => told.wave(timeline, self.texts),
             HeadlineSubject::Wave | HeadlineSubject::Explained | HeadlineSubject::Nothing => waves.next(),
         };
-        wave.map_or(Topic::Nothing, Topic::Wave)
+        wave.map_or(HeadlineTopic::Nothing, HeadlineTopic::Wave)
     }
 
     /// The sale of a seat is told without any term.

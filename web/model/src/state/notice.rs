@@ -29,7 +29,7 @@ const UNOPENED_LINKS: [Key; 8] = [
 
 /// What a notice states something about.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Subject {
+pub(super) enum NoticeSubject {
     /// The moment at which the run stands.
     Moment,
     /// How far the run has been computed.
@@ -48,15 +48,15 @@ pub(super) enum Subject {
     Fault(FaultChange),
 }
 
-impl Subject {
+impl NoticeSubject {
     /// `None` for what stays true: a mistake in a text, a link or a file, or something that has happened.
-    fn of(key: Key) -> Option<Subject> {
+    fn of(key: Key) -> Option<NoticeSubject> {
         SUBJECTS.iter().find(|(keys, _)| keys.contains(&key)).map(|(_, subject)| subject.clone())
     }
 }
 
 /// The notices that always have the same subject.
-pub(super) static SUBJECTS: [(&[Key], Subject); 7] = [
+pub(super) static SUBJECTS: [(&[Key], NoticeSubject); 7] = [
     (
         &[
             Key::WaveNothing,
@@ -71,19 +71,19 @@ pub(super) static SUBJECTS: [(&[Key], Subject); 7] = [
             Key::ShareDiffers,
             Key::EditorRefusedLongFile,
         ],
-        Subject::Moment,
+        NoticeSubject::Moment,
     ),
-    (&[Key::TimedPartlyComputed], Subject::Frontier),
-    (&[Key::MembersSame, Key::ErrorGroups, Key::ErrorNoSuchServer], Subject::Members),
-    (&[Key::TimeTravelMarked, Key::TimeTravelMarksFull], Subject::Bookmarks),
-    (&[Key::ErrorNumber], Subject::Form),
-    (&[Key::LivePast, Key::LiveOnlyWatch], Subject::RealControls),
-    (&[Key::LiveExploreNoMembers, Key::LiveWhatifFailed], Subject::RealEnsemble),
+    (&[Key::TimedPartlyComputed], NoticeSubject::Frontier),
+    (&[Key::MembersSame, Key::ErrorGroups, Key::ErrorNoSuchServer], NoticeSubject::Members),
+    (&[Key::TimeTravelMarked, Key::TimeTravelMarksFull], NoticeSubject::Bookmarks),
+    (&[Key::ErrorNumber], NoticeSubject::Form),
+    (&[Key::LivePast, Key::LiveOnlyWatch], NoticeSubject::RealControls),
+    (&[Key::LiveExploreNoMembers, Key::LiveWhatifFailed], NoticeSubject::RealEnsemble),
 ];
 
-/// How a [`Subject`] stands.
+/// How a [`NoticeSubject`] stands.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Fact {
+pub(super) enum NoticeFact {
     Place { branch: u32, moment: u64, frontier: u64, commands: usize },
     Frontier { branch: u32, frontier: u64 },
     Members(Vec<ServerId>, Option<MembersView>),
@@ -100,14 +100,14 @@ pub(super) enum Fact {
 pub struct Notice {
     key: Key,
     values: Vec<(&'static str, String)>,
-    subject: Option<Box<Subject>>,
+    subject: Option<Box<NoticeSubject>>,
     /// How its subject stood when it was first shown.
-    fact: Option<Box<Fact>>,
+    fact: Option<Box<NoticeFact>>,
 }
 
 impl Notice {
     pub(super) fn new(key: Key) -> Notice {
-        Notice { key, values: Vec::new(), subject: Subject::of(key).map(Box::new), fact: None }
+        Notice { key, values: Vec::new(), subject: NoticeSubject::of(key).map(Box::new), fact: None }
     }
 
     /// That a saved run goes differently now: with the actions that it has lost, or else in the words of `key`.
@@ -118,7 +118,7 @@ impl Notice {
         Notice::new(Key::ShareImpossible).with("what", zebu_scenario_file::list_actions(impossible))
     }
 
-    pub(super) fn about(self, subject: Subject) -> Notice {
+    pub(super) fn about(self, subject: NoticeSubject) -> Notice {
         Notice { subject: Some(Box::new(subject)), ..self }
     }
 
@@ -126,7 +126,7 @@ impl Notice {
         self.key
     }
 
-    pub(super) fn subject(&self) -> Option<&Subject> {
+    pub(super) fn subject(&self) -> Option<&NoticeSubject> {
         self.subject.as_deref()
     }
 
@@ -135,7 +135,7 @@ impl Notice {
     }
 
     /// Returns whether it is still true. The first fact is the one that it states.
-    pub(super) fn observe(&mut self, fact: Fact) -> bool {
+    pub(super) fn observe(&mut self, fact: NoticeFact) -> bool {
         if let Some(stated) = &self.fact {
             return **stated == fact;
         }

@@ -4,7 +4,7 @@ use crate::action::{Action, Dialog, LiveAction, PuzzleAction, TimeAction};
 use crate::follow::Thread;
 use crate::history::run_until::Goal;
 use crate::state::State;
-use crate::state::notice::{Notice, SUBJECTS, Subject};
+use crate::state::notice::{Notice, NoticeSubject, SUBJECTS};
 use crate::texts::Key;
 use crate::texts::protocols::PROTOCOLS;
 use zebu_core::config::MemberKind;
@@ -45,7 +45,7 @@ fn raise(state: &mut State, key: Key) {
     assert_eq!(shown(state), Some(key));
 }
 
-fn keys_about(subject: &Subject) -> &'static [Key] {
+fn keys_about(subject: &NoticeSubject) -> &'static [Key] {
     SUBJECTS.iter().find(|(_, listed)| listed == subject).unwrap().0
 }
 
@@ -65,7 +65,7 @@ fn a_notice_about_a_moment_ends_with_every_way_to_leave_it() {
         Action::Scenario("leader-crash".into()),
     ];
     for way in ways {
-        for key in keys_about(&Subject::Moment) {
+        for key in keys_about(&NoticeSubject::Moment) {
             let mut state = State::at(ELECTED);
             state.act(Action::Seek(250));
             give(&mut state, Command::Kill { server: ServerId(5) });
@@ -172,7 +172,7 @@ fn the_refusal_of_a_move_ends_with_the_known_solution() {
 
 #[test]
 fn a_notice_about_the_computed_part_ends_when_that_grows() {
-    for key in keys_about(&Subject::Frontier) {
+    for key in keys_about(&NoticeSubject::Frontier) {
         let mut state = State::at(ELECTED);
         raise(&mut state, *key);
         state.act(Action::Seek(100));
@@ -191,7 +191,7 @@ fn a_notice_about_members_ends_when_they_change() {
     state.act(Action::Members { join: vec![(ServerId(3), MemberKind::Observer)], leave: Vec::new() });
     pass(&mut state, 300);
 
-    for key in keys_about(&Subject::Members) {
+    for key in keys_about(&NoticeSubject::Members) {
         state.act(Action::Seek(before - 1));
         raise(&mut state, *key);
         pass(&mut state, 1);
@@ -233,7 +233,7 @@ fn a_mistake_in_a_form_ends_with_its_dialog() {
 
 #[test]
 fn a_notice_about_the_past_of_real_servers_ends_in_their_present() {
-    for key in keys_about(&Subject::RealControls) {
+    for key in keys_about(&NoticeSubject::RealControls) {
         let mut state = State::at("#/live");
         state.act(Action::Pause);
         raise(&mut state, *key);

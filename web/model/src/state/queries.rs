@@ -288,7 +288,7 @@ impl State {
     }
 
     /// What the servers have said about the open znode. `None` unless they can be asked.
-    pub fn znode_details(&self) -> Option<lookups::Answer<Details>> {
+    pub fn znode_details(&self) -> Option<lookups::LookupAnswer<Details>> {
         self.live()?.znode_details(&self.view_options.tree)
     }
 }

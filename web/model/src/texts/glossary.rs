@@ -239,15 +239,15 @@ const TERMS: &[Term] = &[
 
 /// A piece of a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Part {
+pub struct TextPart {
     pub text: String,
     /// The term it is.
     pub term: Option<&'static str>,
 }
 
 /// A text in pieces: each term stands alone at its first occurrence.
-pub fn parts(lang: Lang, text: &str) -> Vec<Part> {
-    let mut parts: Vec<Part> = Vec::new();
+pub fn parts(lang: Lang, text: &str) -> Vec<TextPart> {
+    let mut parts: Vec<TextPart> = Vec::new();
     let mut plain = String::new();
     let mut seen: Vec<&str> = Vec::new();
     let mut rest = text;
@@ -258,10 +258,10 @@ pub fn parts(lang: Lang, text: &str) -> Vec<Part> {
         match found.filter(|(key, _)| other.is_none() && !seen.contains(key)) {
             Some((key, len)) => {
                 if !plain.is_empty() {
-                    parts.push(Part { text: std::mem::take(&mut plain), term: None });
+                    parts.push(TextPart { text: std::mem::take(&mut plain), term: None });
                 }
                 let (word, after) = rest.split_at(len);
-                parts.push(Part { text: word.to_string(), term: Some(key) });
+                parts.push(TextPart { text: word.to_string(), term: Some(key) });
                 seen.push(key);
                 before = word.chars().next_back().unwrap_or(' ');
                 rest = after;
@@ -276,7 +276,7 @@ pub fn parts(lang: Lang, text: &str) -> Vec<Part> {
         }
     }
     if !plain.is_empty() {
-        parts.push(Part { text: plain, term: None });
+        parts.push(TextPart { text: plain, term: None });
     }
     parts
 }

@@ -11,17 +11,17 @@ use web_sys::Element;
 use yew::prelude::*;
 use zebu_core::sim::CommandError;
 use zebu_lab_model::article::{Figure, FigurePicture, FigureRun, Move, Progress};
-use zebu_lab_model::pictures::stage::traffic::Playhead;
+use zebu_lab_model::pictures::stage::traffic::DrawnMoment;
 use zebu_lab_model::texts::{Caption, Key, Texts};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct LiveFigureProps {
     pub figure: &'static Figure,
     pub texts: Rc<Texts>,
 }
 
 #[derive(Clone, Copy)]
-pub enum Msg {
+pub enum LiveFigureMsg {
     /// Whether it is in the window.
     Sight(bool),
     Resize((f64, f64)),
@@ -53,8 +53,8 @@ pub struct LiveFigure {
 }
 
 impl Component for LiveFigure {
-    type Message = Msg;
-    type Properties = Props;
+    type Message = LiveFigureMsg;
+    type Properties = LiveFigureProps;
 
     fn create(_: &Context<LiveFigure>) -> LiveFigure {
         LiveFigure {
@@ -74,12 +74,12 @@ impl Component for LiveFigure {
 
     fn rendered(&mut self, ctx: &Context<LiveFigure>, first: bool) {
         if first && let Some(element) = self.picture_box.cast::<Element>() {
-            let size = SizeWatch::new(&element, ctx.link().callback(Msg::Resize));
-            self._watches = Some((size, SightWatch::new(&element, ctx.link().callback(Msg::Sight))));
+            let size = SizeWatch::new(&element, ctx.link().callback(LiveFigureMsg::Resize));
+            self._watches = Some((size, SightWatch::new(&element, ctx.link().callback(LiveFigureMsg::Sight))));
         }
     }
 
-    fn changed(&mut self, ctx: &Context<LiveFigure>, _: &Props) -> bool {
+    fn changed(&mut self, ctx: &Context<LiveFigure>, _: &LiveFigureProps) -> bool {
         if let Some(run) = &mut self.run {
             run.set_texts(ctx.props().texts.clone());
         }
@@ -87,7 +87,7 @@ impl Component for LiveFigure {
         true
     }
 
-    fn update(&mut self, ctx: &Context<LiveFigure>, msg: Msg) -> bool {
+    fn update(&mut self, ctx: &Context<LiveFigure>, msg: LiveFigureMsg) -> bool {
         match self.take(ctx.props(), msg) {
             Ok(false) => return false,
             Ok(true) => {}
@@ -101,7 +101,7 @@ impl Component for LiveFigure {
     }
 
     fn view(&self, ctx: &Context<LiveFigure>) -> Html {
-        let Props { figure, texts } = ctx.props();
+        let LiveFigureProps { figure, texts } = ctx.props();
         let (run, send) = (self.run.as_ref(), ctx.link().callback(|msg| msg));
         let rule_holds = run.is_none_or(FigureRun::rule_holds);
         let Caption { text, why } = self.caption(texts);
@@ -112,7 +112,7 @@ impl Component for LiveFigure {
                 <div class="figure-frame" data-playing={self.frames.is_some().then_some("true")}>
                     <div class="figure-head">
                         { parts::goal(figure, run.map_or(Progress::Open, FigureRun::progress), texts) }
-                        { parts::rule(figure, rule_holds, texts, &send.reform(Msg::StartAgain)) }
+                        { parts::rule(figure, rule_holds, texts, &send.reform(LiveFigureMsg::StartAgain)) }
                     </div>
                     { self.picture(ctx) }
                     <div class="figure-words" aria-live={if self.is_used { "polite" } else { "off" }}>
@@ -122,14 +122,14 @@ impl Component for LiveFigure {
                     <div class="figure-foot">
                         <p>{ texts.t(figure.usage) }</p>
                         if run.is_some_and(FigureRun::is_showing) {
-                            { parts::link(texts.t(Key::FigureStopShow), &send.reform(|()| Msg::StopShow)) }
+                            { parts::link(texts.t(Key::FigureStopShow), &send.reform(|()| LiveFigureMsg::StopShow)) }
                         } else {
-                            { parts::link(texts.t(Key::FigureShow), &send.reform(|()| Msg::ShowMe)) }
+                            { parts::link(texts.t(Key::FigureShow), &send.reform(|()| LiveFigureMsg::ShowMe)) }
                         }
-                        { parts::link(texts.t(Key::FigureAgain), &send.reform(move |()| Msg::StartAgain(rule_holds))) }
+                        { parts::link(texts.t(Key::FigureAgain), &send.reform(move |()| LiveFigureMsg::StartAgain(rule_holds))) }
                     </div>
                 </div>
-                <button type="button" class="figure-open" onclick={send.reform(|_| Msg::OpenInFreeMode)}>
+                <button type="button" class="figure-open" onclick={send.reform(|_| LiveFigureMsg::OpenInFreeMode)}>
                     { texts.t(Key::FigureOpen) }
                 </button>
             </>
@@ -139,27 +139,27 @@ impl Component for LiveFigure {
 
 impl LiveFigure {
     /// Returns whether the figure has to be drawn.
-    fn take(&mut self, props: &Props, msg: Msg) -> Result<bool, CommandError> {
-        self.is_used |= matches!(msg, Msg::Press(_) | Msg::StartAgain(_) | Msg::ShowMe);
+    fn take(&mut self, props: &LiveFigureProps, msg: LiveFigureMsg) -> Result<bool, CommandError> {
+        self.is_used |= matches!(msg, LiveFigureMsg::Press(_) | LiveFigureMsg::StartAgain(_) | LiveFigureMsg::ShowMe);
         match msg {
-            Msg::Frame(at) => return self.frame(at),
-            Msg::Resize(size) => self.size = size,
-            Msg::Sight(is_in_sight) => {
+            LiveFigureMsg::Frame(at) => return self.frame(at),
+            LiveFigureMsg::Resize(size) => self.size = size,
+            LiveFigureMsg::Sight(is_in_sight) => {
                 self.is_in_sight = is_in_sight;
                 if is_in_sight {
                     self.run(props)?;
                 }
             }
-            Msg::StopShow => self.run(props)?.stop(),
-            Msg::Press(step) => self.run(props)?.press(step)?,
-            Msg::StartAgain(rule_holds) => self.run(props)?.start_again(rule_holds)?,
-            Msg::ShowMe => self.run(props)?.show_me()?,
-            Msg::OpenInFreeMode => self.run(props)?.in_free_mode().iter().for_each(browser::go),
+            LiveFigureMsg::StopShow => self.run(props)?.stop(),
+            LiveFigureMsg::Press(step) => self.run(props)?.press(step)?,
+            LiveFigureMsg::StartAgain(rule_holds) => self.run(props)?.start_again(rule_holds)?,
+            LiveFigureMsg::ShowMe => self.run(props)?.show_me()?,
+            LiveFigureMsg::OpenInFreeMode => self.run(props)?.in_free_mode().iter().for_each(browser::go),
         }
         Ok(true)
     }
 
-    fn run(&mut self, props: &Props) -> Result<&mut FigureRun, CommandError> {
+    fn run(&mut self, props: &LiveFigureProps) -> Result<&mut FigureRun, CommandError> {
         let mut run = match self.run.take() {
             Some(run) => run,
             None => FigureRun::new(props.figure, props.texts.clone())?,
@@ -173,7 +173,7 @@ impl LiveFigure {
         let Some((frames, run)) = self.frames.as_mut().zip(self.run.as_mut()) else { return Ok(false) };
         let is_changed = run.frame(frames.next(at))?;
 
-        self.playhead.set(Playhead { now: run.playhead(), is_reduced: false });
+        self.playhead.set(DrawnMoment { now: run.playhead(), is_reduced: false });
         Ok(is_changed)
     }
 
@@ -186,9 +186,9 @@ impl LiveFigure {
         };
 
         self.picture = Some(run.picture(self.size));
-        self.playhead.set(Playhead { now: run.playhead(), is_reduced: false });
+        self.playhead.set(DrawnMoment { now: run.playhead(), is_reduced: false });
         if self.is_in_sight && (run.is_moving() || run.is_showing()) {
-            self.frames.get_or_insert_with(|| FrameLoop::start(ctx.link().callback(Msg::Frame)));
+            self.frames.get_or_insert_with(|| FrameLoop::start(ctx.link().callback(LiveFigureMsg::Frame)));
         } else {
             self.frames = None;
         }
@@ -202,13 +202,13 @@ impl LiveFigure {
     }
 
     fn picture(&self, ctx: &Context<LiveFigure>) -> Html {
-        let Props { figure, texts } = ctx.props();
+        let LiveFigureProps { figure, texts } = ctx.props();
         let contents = self.picture.clone().map(|FigurePicture { drawing, traffic, controls, type_size }| {
             let (glides, traffic) = (!self.reduced.holds(), Some((traffic, self.playhead.clone())));
             html! {
                 <>
                     <div aria-hidden="true"><Picture {drawing} {glides} {traffic}/></div>
-                    { parts::controls(controls, type_size, &ctx.link().callback(Msg::Press)) }
+                    { parts::controls(controls, type_size, &ctx.link().callback(LiveFigureMsg::Press)) }
                 </>
             }
         });

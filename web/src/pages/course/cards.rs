@@ -6,9 +6,9 @@ use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::course::outline::{Chapter, Path};
 use zebu_lab_model::course::page::Page;
-use zebu_lab_model::lessons::catalog::{self, Catalog, Entry};
+use zebu_lab_model::lessons::catalog::{self, Catalog, CatalogEntry};
 use zebu_lab_model::lessons::places::Place;
-use zebu_lab_model::lessons::progress::{CourseProgress, Status};
+use zebu_lab_model::lessons::progress::{CourseProgress, LessonStatus};
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts};
 
@@ -64,7 +64,7 @@ impl Cards<'_> {
     }
 
     /// Duration and progress.
-    pub fn totals(&self, entries: &[&Entry], duration: Key) -> Html {
+    pub fn totals(&self, entries: &[&CatalogEntry], duration: Key) -> Html {
         let (done, all) = (self.progress.count_done(entries), entries.len());
         html! {
             <span class={classes!("course-facts", (done == all).then_some("is-done"))}>
@@ -82,9 +82,9 @@ impl Cards<'_> {
     }
 
     /// The button to the first of these lessons that isn't done.
-    pub fn start(&self, entries: &[&Entry], path: Option<&Path>) -> Option<Html> {
+    pub fn start(&self, entries: &[&CatalogEntry], path: Option<&Path>) -> Option<Html> {
         let next = self.progress.next(entries)?;
-        let is_new = entries.iter().all(|entry| self.progress.status(entry) == Status::New);
+        let is_new = entries.iter().all(|entry| self.progress.status(entry) == LessonStatus::New);
         let label = if is_new { Key::CourseStart } else { Key::CourseContinue };
         Some(html! {
             <button type="button" class="btn primary course-start" onclick={self.go(Route::lesson(next.name, path))}>
@@ -93,11 +93,11 @@ impl Cards<'_> {
         })
     }
 
-    pub fn lessons(&self, entries: &[&Entry], path: Option<&Path>) -> Html {
+    pub fn lessons(&self, entries: &[&CatalogEntry], path: Option<&Path>) -> Html {
         html! { <ol class="course-grid">{ for entries.iter().map(|entry| self.lesson(entry, path)) }</ol> }
     }
 
-    fn lesson(&self, entry: &Entry, path: Option<&Path>) -> Html {
+    fn lesson(&self, entry: &CatalogEntry, path: Option<&Path>) -> Html {
         let (texts, name) = (self.texts, entry.name);
         let title = texts.own(&entry.title);
         html! {
@@ -114,12 +114,12 @@ impl Cards<'_> {
         }
     }
 
-    fn status(&self, entry: &Entry) -> Html {
+    fn status(&self, entry: &CatalogEntry) -> Html {
         let (name, key, class) = match self.progress.status(entry) {
-            Status::New => return html! {},
-            Status::Started => ("started", Key::CourseStatusStarted, None),
-            Status::Done if entry.is_puzzle => ("solved", Key::CourseStatusSolved, Some("is-done")),
-            Status::Done => ("done", Key::CourseStatusDone, Some("is-done")),
+            LessonStatus::New => return html! {},
+            LessonStatus::Started => ("started", Key::CourseStatusStarted, None),
+            LessonStatus::Done if entry.is_puzzle => ("solved", Key::CourseStatusSolved, Some("is-done")),
+            LessonStatus::Done => ("done", Key::CourseStatusDone, Some("is-done")),
         };
         html! { <span {class} data-testid={name}>{ self.texts.t(key) }</span> }
     }

@@ -25,7 +25,7 @@ thread_local! {
 }
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct CourseProps {
     pub page: Page,
     pub query: String,
     /// The lesson on the stage, and the path that has led to it.
@@ -35,7 +35,7 @@ pub struct Props {
 
 /// The course. All lessons have to be loaded.
 #[component]
-pub fn Course(Props { page, query, current, path }: &Props) -> Html {
+pub fn Course(CourseProps { page, query, current, path }: &CourseProps) -> Html {
     let Lab { texts, send } = &use_lab();
     let current = current.as_deref();
     let progress = use_state(progress::load);

@@ -4,8 +4,8 @@ use crate::pages::course::cards::Cards;
 use crate::widgets::question_list::question_list;
 use yew::prelude::*;
 use zebu_lab_model::course::outline::{self, CHAPTERS, Chapter, PLAN, Path, Section};
-use zebu_lab_model::explore::questions::Question;
-use zebu_lab_model::lessons::catalog::Entry;
+use zebu_lab_model::explore::questions::ExploreQuestion;
+use zebu_lab_model::lessons::catalog::CatalogEntry;
 use zebu_lab_model::lessons::places::Place;
 use zebu_lab_model::lessons::progress::CourseProgress;
 use zebu_lab_model::texts::{Key, Texts};
@@ -13,7 +13,7 @@ use zebu_lab_model::texts::{Key, Texts};
 /// What a search has found.
 pub(super) struct Found {
     pub places: Vec<Place>,
-    pub questions: Vec<&'static Question>,
+    pub questions: Vec<&'static ExploreQuestion>,
     pub lessons: Vec<&'static str>,
 }
 
@@ -101,7 +101,7 @@ fn places(cards: &Cards<'_>, places: &[Place]) -> Html {
     html! { <ul class="course-grid">{ for places.iter().map(|place| cards.place(place)) }</ul> }
 }
 
-fn introduction(cards: &Cards<'_>, about: Key, entries: &[&Entry], path: Option<&Path>) -> Html {
+fn introduction(cards: &Cards<'_>, about: Key, entries: &[&CatalogEntry], path: Option<&Path>) -> Html {
     let start = cards.start(entries, path);
     let duration = if path == Some(PLAN) { Key::CourseMinutesOfPlan } else { Key::CourseMinutes };
     html! {

@@ -14,10 +14,10 @@ use zebu_lab_model::thumbnail::HiddenRun;
 /// Milliseconds between two pieces of work.
 const PAUSE: u32 = 4;
 
-type Subject = (&'static str, Lang);
+type ThumbnailKey = (&'static str, Lang);
 
 struct Job {
-    subject: Subject,
+    subject: ThumbnailKey,
     run: Option<HiddenRun>,
     /// Gone when the thumbnail has left the page.
     waiting: Weak<UseForceUpdateHandle>,
@@ -25,16 +25,16 @@ struct Job {
 
 thread_local! {
     static JOBS: RefCell<VecDeque<Job>> = const { RefCell::new(VecDeque::new()) };
-    static DRAWINGS: RefCell<Vec<(Subject, Drawing)>> = const { RefCell::new(Vec::new()) };
+    static DRAWINGS: RefCell<Vec<(ThumbnailKey, Drawing)>> = const { RefCell::new(Vec::new()) };
 }
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct ThumbnailProps {
     pub lesson: &'static str,
 }
 
 #[component]
-pub fn Thumbnail(props: &Props) -> Html {
+pub fn Thumbnail(props: &ThumbnailProps) -> Html {
     let subject = (props.lesson, use_lab().texts.lang);
     let drawing = DRAWINGS.with_borrow(|all| all.iter().find(|(other, _)| *other == subject).cloned());
 

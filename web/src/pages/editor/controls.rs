@@ -4,18 +4,18 @@ use crate::widgets::forms::value_at;
 use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::scenario::Text;
-use zebu_lab_model::editor::draft::{Field, words};
+use zebu_lab_model::editor::draft::{DraftField, words};
 use zebu_lab_model::editor::edit::{DraftEdit, Edit};
 use zebu_lab_model::texts::{Key, Lang, Texts};
 
 #[derive(Clone, PartialEq)]
-pub struct Controls {
+pub struct EditorControls {
     pub texts: Rc<Texts>,
     pub send: Callback<Edit>,
     pub is_bilingual: bool,
 }
 
-impl Controls {
+impl EditorControls {
     pub fn on<E: 'static>(&self, edit: Edit) -> Callback<E> {
         self.send.reform(move |_| edit.clone())
     }
@@ -39,13 +39,13 @@ impl Controls {
     }
 
     /// A field below its name. The text `KEY.hint` is its placeholder.
-    pub fn field(&self, label: Key, hint: Key, field: Field, text: &Text) -> Html {
+    pub fn field(&self, label: Key, hint: Key, field: DraftField, text: &Text) -> Html {
         let (label, hint) = (self.texts.t(label), self.texts.t(hint));
         html! { <label class="editor-field"><b>{ &label }</b>{ self.inputs(&label, &hint, field, text) }</label> }
     }
 
     /// One input, or one for each language.
-    pub fn inputs(&self, label: &str, hint: &str, field: Field, text: &Text) -> Html {
+    pub fn inputs(&self, label: &str, hint: &str, field: DraftField, text: &Text) -> Html {
         let input = |label: String, hint: String, lang: Option<Lang>, value: &str| {
             let oninput =
                 self.send.reform(move |event: InputEvent| Edit::Draft(DraftEdit::Type(field, lang, value_at(&event))));

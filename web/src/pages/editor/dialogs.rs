@@ -1,12 +1,12 @@
 //! The editor's dialogs.
 
-use super::controls::Controls;
+use super::controls::EditorControls;
 use super::forms;
 use crate::browser;
 use crate::widgets::copy_field::CopyField;
 use crate::widgets::dialog::Frame;
 use yew::prelude::*;
-use zebu_lab_model::editor::draft::{Draft, Passage};
+use zebu_lab_model::editor::draft::{Draft, DraftPassage};
 use zebu_lab_model::editor::edit::Edit;
 use zebu_lab_model::sharing::links::{Reach, reach};
 use zebu_lab_model::texts::Key;
@@ -15,7 +15,7 @@ use zebu_lab_model::texts::Key;
 const MAX_NAME_LENGTH: usize = 60;
 
 /// Asks before a command removes what was recorded after it.
-pub fn replace(controls: &Controls, removed: &[Passage]) -> Html {
+pub fn replace(controls: &EditorControls, removed: &[DraftPassage]) -> Html {
     let captions = removed.iter().map(|passage| controls.words_or(&passage.caption, Key::EditorNoCaption));
     html! {
         <Frame title={controls.texts.t(Key::EditorReplace)}>
@@ -35,7 +35,7 @@ pub fn replace(controls: &Controls, removed: &[Passage]) -> Html {
 }
 
 /// The lesson as a link and as a file.
-pub fn share(controls: &Controls, draft: &Draft, file: &str, link: Option<&str>) -> Html {
+pub fn share(controls: &EditorControls, draft: &Draft, file: &str, link: Option<&str>) -> Html {
     let texts = &controls.texts;
     let title = controls.words_or(&draft.title, Key::EditorUntitled);
     let name: String = title.replace(' ', "-").chars().take(MAX_NAME_LENGTH).collect();
@@ -55,7 +55,7 @@ pub fn share(controls: &Controls, draft: &Draft, file: &str, link: Option<&str>)
     }
 }
 
-fn link_or_reason(controls: &Controls, draft: &Draft, link: Option<&str>) -> Html {
+fn link_or_reason(controls: &EditorControls, draft: &Draft, link: Option<&str>) -> Html {
     let (texts, page) = (&controls.texts, browser::page_address());
     let warning = |text: String| html! { <p class="editor-message" role="alert">{ text }</p> };
     match (link, draft.first_gap()) {

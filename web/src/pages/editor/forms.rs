@@ -1,12 +1,12 @@
 //! The list of passages, in which the selected one is a form.
 
-use super::controls::Controls;
+use super::controls::EditorControls;
 use crate::widgets::forms::value_at;
 use crate::widgets::{icons, options};
 use yew::prelude::*;
 use zebu_core::scenario::{Question, Text};
 use zebu_lab_model::action::{Parts, View};
-use zebu_lab_model::editor::draft::{Draft, Field, Passage};
+use zebu_lab_model::editor::draft::{Draft, DraftField, DraftPassage};
 use zebu_lab_model::editor::edit::{DraftEdit, Edit};
 use zebu_lab_model::lessons::storyboard::NamedView;
 use zebu_lab_model::texts::Key;
@@ -15,7 +15,7 @@ use zebu_lab_model::texts::Key;
 const MAX_CHOICES: usize = 4;
 
 /// The start and all passages. `now` is the moment on the screen.
-pub fn list(controls: &Controls, draft: &Draft, selected: Option<usize>, now: u64) -> Html {
+pub fn list(controls: &EditorControls, draft: &Draft, selected: Option<usize>, now: u64) -> Html {
     let title = controls.words_or(&draft.title, Key::EditorUntitled);
     let start = card(controls, None, title, None, selected.is_none().then(|| start_form(controls, draft)));
     let passages = draft.passages.iter().enumerate().map(|(index, passage)| {
@@ -32,12 +32,18 @@ pub fn sign(index: Option<usize>) -> Html {
 }
 
 /// The name of the start or of a passage.
-pub fn name(controls: &Controls, index: Option<usize>) -> String {
+pub fn name(controls: &EditorControls, index: Option<usize>) -> String {
     let texts = &controls.texts;
     index.map_or_else(|| texts.t(Key::EditorStart), |index| texts.fill(Key::EditorPassage, &[("number", &(index + 1))]))
 }
 
-fn card(controls: &Controls, index: Option<usize>, summary: String, remark: Option<Key>, form: Option<Html>) -> Html {
+fn card(
+    controls: &EditorControls,
+    index: Option<usize>,
+    summary: String,
+    remark: Option<Key>,
+    form: Option<Html>,
+) -> Html {
     let is_open = form.is_some();
     html! {
         <li class={classes!("editor-card", is_open.then_some("is-open"))}>
@@ -51,12 +57,12 @@ fn card(controls: &Controls, index: Option<usize>, summary: String, remark: Opti
     }
 }
 
-fn start_form(controls: &Controls, draft: &Draft) -> Html {
+fn start_form(controls: &EditorControls, draft: &Draft) -> Html {
     let onchange = controls.on(Edit::Draft(DraftEdit::ToggleLanguages));
     html! {
         <div class="editor-form">
-            { controls.field(Key::EditorLessonTitle, Key::EditorLessonTitleHint, Field::Title, &draft.title) }
-            { controls.field(Key::EditorAbout, Key::EditorAboutHint, Field::About, &draft.about) }
+            { controls.field(Key::EditorLessonTitle, Key::EditorLessonTitleHint, DraftField::Title, &draft.title) }
+            { controls.field(Key::EditorAbout, Key::EditorAboutHint, DraftField::About, &draft.about) }
             <label class="editor-row">
                 <input type="checkbox" checked={draft.is_bilingual} {onchange}/>{ controls.texts.t(Key::EditorBilingual) }
             </label>
@@ -65,11 +71,11 @@ fn start_form(controls: &Controls, draft: &Draft) -> Html {
     }
 }
 
-fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64) -> Html {
+fn passage_form(controls: &EditorControls, draft: &Draft, passage: &DraftPassage, now: u64) -> Html {
     let is_stage = NamedView::parse(&passage.view).is_some_and(|named| named.view() == View::Stage);
     html! {
         <div class="editor-form">
-            { controls.field(Key::EditorCaption, Key::EditorCaptionHint, Field::Caption, &passage.caption) }
+            { controls.field(Key::EditorCaption, Key::EditorCaptionHint, DraftField::Caption, &passage.caption) }
             { view_list(controls, draft, &passage.view) }
             if is_stage { { part_list(controls, passage.parts) } }
             if let Some(question) = &passage.question { { question_form(controls, question) } }
@@ -84,7 +90,7 @@ fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64)
     }
 }
 
-fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
+fn view_list(controls: &EditorControls, draft: &Draft, chosen: &str) -> Html {
     let suitable = NamedView::usual().filter(|view| view.suits(draft.recording.setup.spec().protocol));
     let views = suitable.chain(NamedView::parse(chosen).filter(|view| NamedView::usual().all(|usual| usual != *view)));
     let entries = views.map(|view| (view.name().into(), view.title(&controls.texts))).collect();
@@ -101,7 +107,7 @@ fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
     }
 }
 
-fn part_list(controls: &Controls, parts: Parts) -> Html {
+fn part_list(controls: &EditorControls, parts: Parts) -> Html {
     let switch = |name, checked: bool, toggled| {
         let onchange = controls.on(Edit::Draft(DraftEdit::Parts(toggled)));
         html! { <label class="editor-row"><input type="checkbox" {checked} {onchange}/>{ controls.texts.t(name) }</label> }
@@ -116,13 +122,13 @@ fn part_list(controls: &Controls, parts: Parts) -> Html {
     }
 }
 
-fn question_form(controls: &Controls, question: &Question) -> Html {
+fn question_form(controls: &EditorControls, question: &Question) -> Html {
     html! {
         <div class="editor-question">
-            { controls.field(Key::EditorQuestion, Key::EditorQuestionHint, Field::Question, &question.question) }
+            { controls.field(Key::EditorQuestion, Key::EditorQuestionHint, DraftField::Question, &question.question) }
             <small>{ controls.texts.t(Key::EditorChoices) }</small>
             { for question.choices.iter().enumerate().map(|(index, text)| choice(controls, question, index, text)) }
-            { controls.field(Key::EditorBecause, Key::EditorBecauseHint, Field::Because, &question.because) }
+            { controls.field(Key::EditorBecause, Key::EditorBecauseHint, DraftField::Because, &question.because) }
             <div class="editor-row">
                 if question.choices.len() < MAX_CHOICES { { controls.change(Key::EditorAddChoice, DraftEdit::AddChoice) } }
                 { controls.change(Key::EditorDeleteQuestion, DraftEdit::DeleteQuestion) }
@@ -131,7 +137,7 @@ fn question_form(controls: &Controls, question: &Question) -> Html {
     }
 }
 
-fn choice(controls: &Controls, question: &Question, index: usize, text: &Text) -> Html {
+fn choice(controls: &EditorControls, question: &Question, index: usize, text: &Text) -> Html {
     let [name, is_right, delete] = [Key::EditorChoice, Key::EditorChoiceRight, Key::EditorChoiceDelete]
         .map(|key| controls.texts.fill(key, &[("number", &(index + 1))]));
     html! {
@@ -140,7 +146,7 @@ fn choice(controls: &Controls, question: &Question, index: usize, text: &Text) -
                 <input type="radio" name="right-choice" aria-label={is_right} checked={question.answer == index}
                     onchange={controls.on(Edit::Draft(DraftEdit::Answer(index)))}/>
             </label>
-            <div class="editor-field">{ controls.inputs(&name, &name, Field::Choice(index), text) }</div>
+            <div class="editor-field">{ controls.inputs(&name, &name, DraftField::Choice(index), text) }</div>
             <button type="button" class="btn ghost icon-only" aria-label={delete} disabled={question.choices.len() <= 2}
                 onclick={controls.on(Edit::Draft(DraftEdit::DeleteChoice(index)))}>{ icons::close() }</button>
         </div>

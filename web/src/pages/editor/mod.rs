@@ -7,12 +7,12 @@ mod start;
 pub mod storage;
 
 use crate::widgets::{Button, icons, theme_button};
-use controls::Controls;
+use controls::EditorControls;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::editor::draft::Draft;
 use zebu_lab_model::editor::edit::{DraftEdit, Edit};
-use zebu_lab_model::editor::session::{Editor, Screen};
+use zebu_lab_model::editor::session::{Editor, EditorScreen};
 use zebu_lab_model::editor::storage::Saved;
 use zebu_lab_model::history::axis::Axis;
 use zebu_lab_model::lessons::storyboard::NamedView;
@@ -23,7 +23,7 @@ use zebu_lab_model::texts::Key;
 pub struct Page<'a> {
     editor: &'a Editor,
     state: &'a State,
-    controls: Controls,
+    controls: EditorControls,
 }
 
 /// The selector of what gets the focus after an edit, because the pressed button is gone or typing comes next.
@@ -47,23 +47,23 @@ pub fn focus_after(edit: &Edit) -> Option<&'static str> {
 impl<'a> Page<'a> {
     pub fn new(editor: &'a Editor, state: &'a State, send: Callback<Edit>) -> Page<'a> {
         let is_bilingual = editor.draft.as_ref().is_some_and(|draft| draft.is_bilingual);
-        Page { editor, state, controls: Controls { texts: state.texts.clone(), send, is_bilingual } }
+        Page { editor, state, controls: EditorControls { texts: state.texts.clone(), send, is_bilingual } }
     }
 
     /// The name of the page's layout in the style sheet.
     pub fn layout(&self) -> &'static str {
         match self.editor.screen {
-            Screen::Drafts(_) => "drafts",
-            Screen::Preview => "preview",
-            Screen::Writing | Screen::Replacing(_) | Screen::Sharing { .. } => "writing",
+            EditorScreen::Drafts(_) => "drafts",
+            EditorScreen::Preview => "preview",
+            EditorScreen::Writing | EditorScreen::Replacing(_) | EditorScreen::Sharing { .. } => "writing",
         }
     }
 
     /// The top bar, and what is beside or in front of the picture.
     pub fn view(&self) -> Html {
         let body = match (&self.editor.screen, &self.editor.draft) {
-            (Screen::Drafts(drafts), _) => self.start(drafts),
-            (Screen::Preview, _) | (_, None) => html! {},
+            (EditorScreen::Drafts(drafts), _) => self.start(drafts),
+            (EditorScreen::Preview, _) | (_, None) => html! {},
             (_, Some(draft)) => html! { <>{ self.side(draft) }{ self.dialog(draft) }</> },
         };
         html! { <>{ self.header() }{ body }</> }
@@ -71,7 +71,7 @@ impl<'a> Page<'a> {
 
     /// The start and the ends of the passages, on the timeline.
     pub fn pins(&self) -> Html {
-        let Some(draft) = self.editor.draft.as_ref().filter(|_| self.editor.screen != Screen::Preview) else {
+        let Some(draft) = self.editor.draft.as_ref().filter(|_| self.editor.screen != EditorScreen::Preview) else {
             return html! {};
         };
         let axis = Axis::of(self.state.timeline().history());
@@ -90,7 +90,8 @@ impl<'a> Page<'a> {
 
     fn header(&self) -> Html {
         let texts = &self.controls.texts;
-        let title = if self.editor.screen == Screen::Preview { Key::EditorPreviewTitle } else { Key::EditorTitle };
+        let title =
+            if self.editor.screen == EditorScreen::Preview { Key::EditorPreviewTitle } else { Key::EditorTitle };
         html! {
             <header class="head editor-head">
                 <a class="btn head-home" href={Route::Welcome.to_string()} aria-label="Zebu">{ icons::mark() }<span>{ "Zebu" }</span></a>
@@ -106,8 +107,8 @@ impl<'a> Page<'a> {
         let controls = &self.controls;
         match self.editor.screen {
             _ if self.editor.draft.is_none() => html! {},
-            Screen::Drafts(_) | Screen::Preview => controls.button("primary", Key::EditorBack, Edit::Close),
-            Screen::Writing | Screen::Replacing(_) | Screen::Sharing { .. } => html! {
+            EditorScreen::Drafts(_) | EditorScreen::Preview => controls.button("primary", Key::EditorBack, Edit::Close),
+            EditorScreen::Writing | EditorScreen::Replacing(_) | EditorScreen::Sharing { .. } => html! {
                 <>
                     { controls.button("ghost", Key::EditorDrafts, Edit::ShowDrafts) }
                     <button type="button" class="btn ghost" disabled={self.editor.earlier.is_empty()}
@@ -172,11 +173,11 @@ impl<'a> Page<'a> {
 
     fn dialog(&self, draft: &Draft) -> Html {
         match &self.editor.screen {
-            Screen::Replacing(new) => {
+            EditorScreen::Replacing(new) => {
                 dialogs::replace(&self.controls, draft.passages.get(new.passages.len()..).unwrap_or_default())
             }
-            Screen::Sharing { file, link } => dialogs::share(&self.controls, draft, file, link.as_deref()),
-            Screen::Drafts(_) | Screen::Writing | Screen::Preview => html! {},
+            EditorScreen::Sharing { file, link } => dialogs::share(&self.controls, draft, file, link.as_deref()),
+            EditorScreen::Drafts(_) | EditorScreen::Writing | EditorScreen::Preview => html! {},
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The editor's first screen: four ways to begin, and the drafts.
 
-use super::controls::Controls;
+use super::controls::EditorControls;
 use crate::browser;
 use crate::widgets::options;
 use web_sys::HtmlSelectElement;
@@ -15,7 +15,7 @@ use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
 
 /// The four ways to begin a draft.
-pub fn ways(controls: &Controls) -> Html {
+pub fn ways(controls: &EditorControls) -> Html {
     let way = |key: Key, about: Key, form: Html| {
         html! {
             <section>
@@ -45,7 +45,7 @@ fn chosen(list: &NodeRef) -> String {
     list.cast::<HtmlSelectElement>().map_or_default(|list| list.value())
 }
 
-fn record(Controls { texts, send, .. }: &Controls) -> Html {
+fn record(EditorControls { texts, send, .. }: &EditorControls) -> Html {
     let (protocol, servers) = (NodeRef::default(), NodeRef::default());
     let names = PROTOCOLS.iter().map(|(name, protocol)| ((*name).into(), protocols::protocol(texts, *protocol)));
     let counts = (SERVERS.0..=SERVERS.1).map(|count| (count.to_string(), count.to_string()));
@@ -63,7 +63,7 @@ fn record(Controls { texts, send, .. }: &Controls) -> Html {
     }
 }
 
-fn copy(Controls { texts, send, .. }: &Controls) -> Html {
+fn copy(EditorControls { texts, send, .. }: &EditorControls) -> Html {
     let names = all_lessons();
     let lessons = names.filter_map(scenarios::find).filter(|lesson| lesson.challenge().is_none());
     let entries = lessons.map(|lesson| (lesson.name().into(), words(lesson.title(), texts.lang).into())).collect();
@@ -74,14 +74,14 @@ fn copy(Controls { texts, send, .. }: &Controls) -> Html {
     html! { <>{ list }<button type="button" class="btn" {onclick}>{ texts.t(Key::EditorCopyGo) }</button></> }
 }
 
-fn open_file(Controls { texts, send, .. }: &Controls) -> Html {
+fn open_file(EditorControls { texts, send, .. }: &EditorControls) -> Html {
     let open = send.reform(Edit::OpenFile);
     let onchange = move |event: Event| browser::files::read_text(&event, &open);
     html! { <label class="btn">{ texts.t(Key::EditorFileGo) }<input class="sr" type="file" {onchange}/></label> }
 }
 
 /// A line of the list of drafts. Deleting takes a second press.
-pub fn stored_draft(controls: &Controls, number: u32, draft: Option<&Draft>) -> Html {
+pub fn stored_draft(controls: &EditorControls, number: u32, draft: Option<&Draft>) -> Html {
     let texts = &controls.texts;
     let title = draft
         .map_or_else(|| texts.t(Key::EditorUnreadable), |draft| controls.words_or(&draft.title, Key::EditorUntitled));

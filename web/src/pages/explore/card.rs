@@ -1,6 +1,6 @@
 //! One deployment on the page: where it comes from, its picture and its settings.
 
-use super::controls::{Controls, block, words};
+use super::controls::{DeploymentControls, block, words};
 use super::message::ExploreMessage;
 use super::sites;
 use crate::browser::files;
@@ -8,17 +8,17 @@ use crate::widgets::dialog::Frame;
 use crate::widgets::forms::value_at;
 use yew::prelude::*;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
-use zebu_lab_model::explore::designer::edit::Edit;
+use zebu_lab_model::explore::designer::edit::DeploymentEdit;
 use zebu_lab_model::explore::designer::field::{
-    Field, GROUPS_BY_SITE, NO_GROUPS, OBSERVER, OFF, ON, OWN_GROUPS, ServerField, VOTER, grouping,
+    DeploymentField, GROUPS_BY_SITE, NO_GROUPS, OBSERVER, OFF, ON, OWN_GROUPS, ServerField, VOTER, grouping,
 };
 use zebu_lab_model::explore::designer::import;
 use zebu_lab_model::texts::deployments;
 use zebu_lab_model::texts::{Key, Texts};
 use zebu_scenario_file::import::MAX_SIZE;
 
-pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
-    let Controls { texts, deployment, state, .. } = controls;
+pub(super) fn card(controls: &DeploymentControls<'_>, is_alone: bool) -> Html {
+    let DeploymentControls { texts, deployment, state, .. } = controls;
     let remarks = state.remarks.iter().filter(|remark| import::still_holds(remark, deployment));
     let remarks = remarks.map(|remark| import::describe(texts, remark));
     let remarks = remarks.chain(deployments::assumed(texts, deployment)).map(|text| words("", text));
@@ -37,10 +37,10 @@ pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
     html! { <section class="design-card" ondrop={controls.on_drop()}>{ for parts }</section> }
 }
 
-fn head(controls: &Controls<'_>, is_alone: bool) -> Html {
+fn head(controls: &DeploymentControls<'_>, is_alone: bool) -> Html {
     let texts = controls.texts;
     let mut parts = vec![
-        block("design-name", vec![controls.input(Field::Name.label(texts), Field::Name)]),
+        block("design-name", vec![controls.input(DeploymentField::Name.label(texts), DeploymentField::Name)]),
         controls.button("btn", texts.t(Key::DesignerSave), ExploreMessage::Save),
     ];
     parts.extend(is_alone.then(|| controls.button("btn", texts.t(Key::DesignerCompare), ExploreMessage::Compare)));
@@ -49,14 +49,18 @@ fn head(controls: &Controls<'_>, is_alone: bool) -> Html {
     block("design-row", parts)
 }
 
-fn sources(controls: &Controls<'_>) -> Html {
+fn sources(controls: &DeploymentControls<'_>) -> Html {
     let texts = controls.texts;
     let mut parts = vec![controls.button("btn design-own", texts.t(Key::DesignerImport), ExploreMessage::OpenImport)];
     for preset in Preset::ALL {
         let name = deployments::preset(texts, *preset);
         parts.push(controls.button("btn", name, ExploreMessage::Preset(*preset)));
     }
-    parts.push(controls.button("btn ghost", texts.t(Key::DesignerSiteAdd), ExploreMessage::Edit(Edit::AddSite)));
+    parts.push(controls.button(
+        "btn ghost",
+        texts.t(Key::DesignerSiteAdd),
+        ExploreMessage::Edit(DeploymentEdit::AddSite),
+    ));
     block("design-row design-sources", parts)
 }
 
@@ -74,10 +78,10 @@ fn quorum(texts: &Texts, deployment: &Deployment) -> String {
     texts.fill(Key::DesignerQuorumMajority, &[("needed", &needed), ("voters", &voters().count())])
 }
 
-fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
-    let Controls { texts, deployment, .. } = controls;
+fn server_settings(controls: &DeploymentControls<'_>, index: usize) -> Vec<Html> {
+    let DeploymentControls { texts, deployment, .. } = controls;
     let server = &deployment.servers[index];
-    let own = |field| Field::Server(index, field);
+    let own = |field| DeploymentField::Server(index, field);
     let sites = deployment.sites.iter().map(|site| (site.name.clone(), site.name.clone()));
 
     // An observer has empty places instead. With fewer parts, the list of roles would lose the focus.
@@ -93,31 +97,35 @@ fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
         of_voter(ServerField::Weight),
         of_voter(ServerField::Group),
         controls.setting(own(ServerField::Sync)),
-        controls.button("btn", texts.t(Key::DesignerServerRemove), ExploreMessage::Edit(Edit::RemoveServer(index))),
+        controls.button(
+            "btn",
+            texts.t(Key::DesignerServerRemove),
+            ExploreMessage::Edit(DeploymentEdit::RemoveServer(index)),
+        ),
     ]
 }
 
-fn settings(controls: &Controls<'_>) -> Html {
-    let Controls { texts, deployment, .. } = controls;
+fn settings(controls: &DeploymentControls<'_>) -> Html {
+    let DeploymentControls { texts, deployment, .. } = controls;
     let timeouts = &deployment.timeouts;
     let silence = texts.duration(u64::from(timeouts.tick_ms) * u64::from(timeouts.sync_limit) * 1000);
     let granted = texts.duration(u64::from(deployment.granted_session_ms()) * 1000);
     let is_limited = deployment.granted_session_ms() != deployment.load.session_ms;
 
     let ticks = vec![
-        controls.setting(Field::TickTime),
-        controls.setting(Field::InitLimit),
-        controls.setting(Field::SyncLimit),
+        controls.setting(DeploymentField::TickTime),
+        controls.setting(DeploymentField::InitLimit),
+        controls.setting(DeploymentField::SyncLimit),
         words("design-effect", texts.fill(Key::DesignerSilence, &[("time", &silence)])),
     ];
     let load = vec![
-        controls.setting(Field::Session),
-        controls.setting(Field::Writes),
-        controls.setting(Field::Reads),
+        controls.setting(DeploymentField::Session),
+        controls.setting(DeploymentField::Writes),
+        controls.setting(DeploymentField::Reads),
         match is_limited {
             true => words("design-effect is-limited", texts.fill(Key::DesignerSessionLimited, &[("time", &granted)])),
             // It would read like a measurement.
-            false if Field::Session.is_assumed(deployment) => Html::default(),
+            false if DeploymentField::Session.is_assumed(deployment) => Html::default(),
             false => words("design-effect", texts.fill(Key::DesignerSessionGranted, &[("time", &granted)])),
         },
     ];
@@ -127,8 +135,8 @@ fn settings(controls: &Controls<'_>) -> Html {
     block("design-settings", vec![block("design-fields", ticks), block("design-fields", load), measured, more])
 }
 
-fn more_settings(controls: &Controls<'_>) -> Html {
-    let Controls { texts, deployment, .. } = controls;
+fn more_settings(controls: &DeploymentControls<'_>) -> Html {
+    let DeploymentControls { texts, deployment, .. } = controls;
     let mut leaders = vec![(String::new(), texts.t(Key::DesignerChoiceElected))];
     for server in deployment.servers.iter().filter(|server| !server.observer) {
         leaders.push((server.id.to_string(), texts.fill(Key::DesignerServer, &[("id", &server.id)])));
@@ -139,19 +147,22 @@ fn more_settings(controls: &Controls<'_>) -> Html {
     }
 
     let members = vec![
-        controls.choice(Field::Leader, leaders),
-        controls.choice(Field::Groups, choices(texts, &groups)),
-        controls.setting(Field::Sync),
+        controls.choice(DeploymentField::Leader, leaders),
+        controls.choice(DeploymentField::Groups, choices(texts, &groups)),
+        controls.setting(DeploymentField::Sync),
     ];
     let times = vec![
-        controls.setting(Field::LocalRoundTrip),
-        controls.setting(Field::MinSession),
-        controls.setting(Field::MaxSession),
+        controls.setting(DeploymentField::LocalRoundTrip),
+        controls.setting(DeploymentField::MinSession),
+        controls.setting(DeploymentField::MaxSession),
     ];
     let data = vec![
-        controls.setting(Field::DataSize),
-        controls.setting(Field::Bandwidth),
-        controls.choice(Field::ReadOnly, choices(texts, &[(OFF, Key::DesignerChoiceOff), (ON, Key::DesignerChoiceOn)])),
+        controls.setting(DeploymentField::DataSize),
+        controls.setting(DeploymentField::Bandwidth),
+        controls.choice(
+            DeploymentField::ReadOnly,
+            choices(texts, &[(OFF, Key::DesignerChoiceOff), (ON, Key::DesignerChoiceOn)]),
+        ),
     ];
     block("design-settings", [members, times, data].map(|fields| block("design-fields", fields)).into())
 }
@@ -169,8 +180,8 @@ fn choices(texts: &Texts, values: &[(&str, Key)]) -> Vec<(String, String)> {
 }
 
 /// The dialog that takes a text or files.
-pub(super) fn import_dialog(controls: &Controls<'_>, text: &str, notice: Html) -> Html {
-    let Controls { texts, send, .. } = controls;
+pub(super) fn import_dialog(controls: &DeploymentControls<'_>, text: &str, notice: Html) -> Html {
+    let DeploymentControls { texts, send, .. } = controls;
     let typed = |event: InputEvent| ExploreMessage::Type(value_at(&event));
     let done = send.reform(ExploreMessage::ReadFiles);
     let onchange = move |event: Event| files::read_chosen(&event, MAX_SIZE, done.clone());

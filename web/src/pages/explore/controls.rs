@@ -7,8 +7,8 @@ use crate::widgets::forms::value_at;
 use crate::widgets::{icons, options};
 use yew::prelude::*;
 use zebu_core::sim::deployment::Deployment;
-use zebu_lab_model::explore::designer::edit::Edit;
-use zebu_lab_model::explore::designer::field::Field;
+use zebu_lab_model::explore::designer::edit::DeploymentEdit;
+use zebu_lab_model::explore::designer::field::DeploymentField;
 use zebu_lab_model::texts::{Key, Texts, deployments};
 use zebu_scenario_file::import::{MAX_SIZE, Remark};
 
@@ -25,14 +25,14 @@ pub(super) struct CardState {
 }
 
 /// Makes controls that show a deployment and send changes.
-pub(super) struct Controls<'a> {
+pub(super) struct DeploymentControls<'a> {
     pub texts: &'a Texts,
     pub deployment: &'a Deployment,
     pub state: &'a CardState,
     pub send: Callback<ExploreMessage>,
 }
 
-impl Controls<'_> {
+impl DeploymentControls<'_> {
     pub fn on<E: 'static>(&self, message: ExploreMessage) -> Callback<E> {
         self.send.reform(move |_| message.clone())
     }
@@ -54,9 +54,9 @@ impl Controls<'_> {
     }
 
     /// A field whose name only screen readers and the pointer get.
-    pub fn input(&self, label: String, field: Field) -> Html {
+    pub fn input(&self, label: String, field: DeploymentField) -> Html {
         let value = match field {
-            Field::Name => deployments::name(self.texts, self.deployment),
+            DeploymentField::Name => deployments::name(self.texts, self.deployment),
             _ => field.get(self.deployment),
         };
         html! {
@@ -66,13 +66,13 @@ impl Controls<'_> {
     }
 
     /// A field below the name of its setting.
-    pub fn setting(&self, field: Field) -> Html {
+    pub fn setting(&self, field: DeploymentField) -> Html {
         let label = field.label(self.texts);
         self.labelled(field, self.input(label, field))
     }
 
     /// A list of values with their names, below the name of its setting.
-    pub fn choice(&self, field: Field, entries: Vec<(String, String)>) -> Html {
+    pub fn choice(&self, field: DeploymentField, entries: Vec<(String, String)>) -> Html {
         let label = field.label(self.texts);
         let entries = options(entries, &field.get(self.deployment));
         let list = html! { <select aria-label={label} onchange={self.on_change(field)}>{ entries }</select> };
@@ -80,19 +80,19 @@ impl Controls<'_> {
     }
 
     /// The word that marks a value that real servers didn't tell. It is empty for other values.
-    pub fn assumed(&self, field: Field) -> Html {
+    pub fn assumed(&self, field: DeploymentField) -> Html {
         if !field.is_assumed(self.deployment) {
             return Html::default();
         }
         words("design-assumed", self.texts.t(Key::DesignerAssumed))
     }
 
-    fn labelled(&self, field: Field, control: Html) -> Html {
+    fn labelled(&self, field: DeploymentField, control: Html) -> Html {
         html! { <label class="design-field">{ field.label(self.texts) }{ self.assumed(field) }{ control }</label> }
     }
 
-    fn on_change(&self, field: Field) -> Callback<Event> {
-        self.send.reform(move |event| ExploreMessage::Edit(Edit::Set(field, value_at(&event))))
+    fn on_change(&self, field: DeploymentField) -> Callback<Event> {
+        self.send.reform(move |event| ExploreMessage::Edit(DeploymentEdit::Set(field, value_at(&event))))
     }
 }
 

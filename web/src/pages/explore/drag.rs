@@ -2,14 +2,14 @@
 
 use web_sys::{Element, PointerEvent};
 use yew::TargetCast;
-use zebu_lab_model::explore::designer::edit::{Edit, Piece};
+use zebu_lab_model::explore::designer::edit::{DeploymentEdit, SitePiece};
 
 /// A pointer that moves fewer pixels makes a click.
 const SHORTEST: i32 = 6;
 
 #[derive(Clone)]
 pub(super) struct Drag {
-    pub piece: Piece,
+    pub piece: SitePiece,
     /// How far it has moved, once it is more than a click.
     pub offset: Option<(i32, i32)>,
     /// The site under the pointer.
@@ -19,7 +19,7 @@ pub(super) struct Drag {
 }
 
 impl Drag {
-    pub fn begin(piece: Piece, event: &PointerEvent) -> Option<Drag> {
+    pub fn begin(piece: SitePiece, event: &PointerEvent) -> Option<Drag> {
         let element = event.target_dyn_into::<Element>().filter(|_| event.button() == 0 && event.is_primary())?;
         element.set_pointer_capture(event.pointer_id()).ok()?;
 
@@ -41,7 +41,7 @@ impl Drag {
         });
     }
 
-    pub fn end(self) -> Option<Edit> {
-        Some(Edit::Move(self.piece, self.over?))
+    pub fn end(self) -> Option<DeploymentEdit> {
+        Some(DeploymentEdit::Move(self.piece, self.over?))
     }
 }

@@ -2,19 +2,19 @@
 
 use super::drag::Drag;
 use zebu_core::sim::deployment::Preset;
-use zebu_lab_model::explore::designer::edit::{Edit, Piece};
+use zebu_lab_model::explore::designer::edit::{DeploymentEdit, SitePiece};
 use zebu_lab_model::explore::designer::import::File;
 
 #[derive(Clone)]
 pub(super) enum ExploreMessage {
-    Edit(Edit),
+    Edit(DeploymentEdit),
     Preset(Preset),
     /// Opens or closes the settings of the server at this position.
     Select(usize),
     /// The same with a pointer, unless this ends a drag.
     Click(usize),
     /// An arrow key moves a piece to this site. The focus goes with it.
-    Step(Piece, usize),
+    Step(SitePiece, usize),
     /// Begins or cancels a drag.
     Hold(Option<Drag>),
     DragTo(i32, i32),

@@ -12,7 +12,7 @@ pub mod workers;
 use crate::browser::tab::Switch;
 use crate::browser::{self, appearance};
 use crate::pages::explore::card::{card, import_dialog};
-use crate::pages::explore::controls::{CardState, Controls, block, words};
+use crate::pages::explore::controls::{CardState, DeploymentControls, block, words};
 use crate::pages::explore::drag::Drag;
 use crate::pages::explore::message::ExploreMessage;
 use crate::pages::explore::report::Reports;
@@ -28,9 +28,9 @@ use yew::prelude::*;
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::sim::deployment::{Deployment, Preset};
 use zebu_lab_model::action::{Action, Dialog};
-use zebu_lab_model::explore::designer::edit::{Edit, Piece};
+use zebu_lab_model::explore::designer::edit::{DeploymentEdit, SitePiece};
 use zebu_lab_model::explore::designer::import::{File, Importer};
-use zebu_lab_model::explore::designer::refusal::Refusal;
+use zebu_lab_model::explore::designer::refusal::EditRefusal;
 use zebu_lab_model::explore::questions::{self, QUESTIONS, WantedReport};
 use zebu_lab_model::route::deployments::MAX_DEPLOYMENTS;
 use zebu_lab_model::route::{Route, RouteError};
@@ -46,7 +46,7 @@ pub struct ExplorePage {
     deployments: Rc<Vec<Deployment>>,
     cards: [CardState; MAX_DEPLOYMENTS],
     import: Option<Import>,
-    refusal: Option<Refusal>,
+    refusal: Option<EditRefusal>,
     shows_link: bool,
     is_classroom: bool,
     /// The selector of what gets the focus when it is drawn.
@@ -62,7 +62,7 @@ struct Import {
 }
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct ExplorePageProps {
     pub hash: String,
 }
 
@@ -75,7 +75,7 @@ enum Source {
 
 impl Component for ExplorePage {
     type Message = Input;
-    type Properties = Props;
+    type Properties = ExplorePageProps;
 
     fn create(ctx: &Context<Self>) -> Self {
         let texts = Texts::load(Lang::from_tag(&browser::language()));
@@ -101,7 +101,7 @@ impl Component for ExplorePage {
         page
     }
 
-    fn changed(&mut self, _: &Context<Self>, _: &Props) -> bool {
+    fn changed(&mut self, _: &Context<Self>, _: &ExplorePageProps) -> bool {
         let is_from_outside = browser::hash() != self.route().to_string();
         if is_from_outside {
             (self.cards, self.import, self.refusal) = Default::default();
@@ -210,7 +210,7 @@ impl ExplorePage {
         }
     }
 
-    fn handle(&mut self, card: usize, message: ExploreMessage) -> Result<(), Refusal> {
+    fn handle(&mut self, card: usize, message: ExploreMessage) -> Result<(), EditRefusal> {
         let (state, deployment) = (&mut self.cards[card], self.deployments[card].clone());
         match message {
             ExploreMessage::Edit(edit) => self.edit(card, &edit)?,
@@ -241,7 +241,7 @@ impl ExplorePage {
                 let bytes = self.open_import(card).text.clone().into_bytes();
                 self.read(card, vec![File { name: "zoo.cfg".into(), bytes }])?;
             }
-            ExploreMessage::ReadFiles(files) => self.read(card, files.ok_or(Refusal::UnreadableFile)?)?,
+            ExploreMessage::ReadFiles(files) => self.read(card, files.ok_or(EditRefusal::UnreadableFile)?)?,
 
             ExploreMessage::Compare => self.put(1, Some(deployment)),
             ExploreMessage::Remove if self.deployments.len() == 1 => {}
@@ -255,9 +255,9 @@ impl ExplorePage {
         Ok(())
     }
 
-    fn edit(&mut self, card: usize, edit: &Edit) -> Result<(), Refusal> {
+    fn edit(&mut self, card: usize, edit: &DeploymentEdit) -> Result<(), EditRefusal> {
         let mut deployment = edit.applied_to(&self.deployments[card])?;
-        if matches!(edit, Edit::RemoveServer(_)) {
+        if matches!(edit, DeploymentEdit::RemoveServer(_)) {
             self.cards[card].selected = None;
         }
 
@@ -269,13 +269,13 @@ impl ExplorePage {
         Ok(())
     }
 
-    fn step(&mut self, card: usize, piece: Piece, to: usize) -> Result<(), Refusal> {
+    fn step(&mut self, card: usize, piece: SitePiece, to: usize) -> Result<(), EditRefusal> {
         let moved = match piece {
-            Piece::Server(_) => piece,
-            Piece::Clients(_) => Piece::Clients(to),
+            SitePiece::Server(_) => piece,
+            SitePiece::Clients(_) => SitePiece::Clients(to),
         };
         self.focus_in(card, &format!("[data-piece={}]", piece_name(moved)));
-        self.edit(card, &Edit::Move(piece, to))
+        self.edit(card, &DeploymentEdit::Move(piece, to))
     }
 
     /// Replaces, adds or removes a deployment.
@@ -296,10 +296,10 @@ impl ExplorePage {
         self.show(list);
     }
 
-    fn read(&mut self, card: usize, files: Vec<File>) -> Result<(), Refusal> {
+    fn read(&mut self, card: usize, files: Vec<File>) -> Result<(), EditRefusal> {
         let import = self.open_import(card);
         let result = import.importer.read(files);
-        if matches!(result, Err(Refusal::Configuration(ImportError::NeedsDynamicFile))) {
+        if matches!(result, Err(EditRefusal::Configuration(ImportError::NeedsDynamicFile))) {
             // The importer keeps it, and the field takes the second file.
             import.text.clear();
         }
@@ -325,9 +325,14 @@ impl ExplorePage {
         self.focus = Some(format!(".design-card:nth-child({}) {selector}", card + 1));
     }
 
-    fn controls(&self, ctx: &Context<Self>, card: usize) -> Controls<'_> {
+    fn controls(&self, ctx: &Context<Self>, card: usize) -> DeploymentControls<'_> {
         let send = ctx.link().callback(move |message| Input(Source::Card(card, message)));
-        Controls { texts: &self.lab.texts, deployment: &self.deployments[card], state: &self.cards[card], send }
+        DeploymentControls {
+            texts: &self.lab.texts,
+            deployment: &self.deployments[card],
+            state: &self.cards[card],
+            send,
+        }
     }
 
     /// The open dialog, and the reason for a refusal.

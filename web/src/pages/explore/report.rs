@@ -11,9 +11,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_core::explore::{ExploreError, Line, Options, TrialOutcome};
+use zebu_core::explore::{ExploreError, Line, ReportOptions, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
-use zebu_lab_model::explore::report::jobs::{Jobs, Status};
+use zebu_lab_model::explore::report::jobs::{Jobs, ReportStatus};
 use zebu_lab_model::explore::report::{cells, wording};
 use zebu_lab_model::texts::{Key, Texts, deployments};
 
@@ -59,10 +59,10 @@ impl Memory {
 /// Begins the reports for a listed question, with the options that it assumes.
 pub fn answer(deployments: &[Deployment], has_maintenance: bool) {
     let view = MEMORY.with_borrow_mut(|memory| {
-        memory.jobs.options = Options::default();
+        memory.jobs.options = ReportOptions::default();
         memory.jobs.options.maintenance = has_maintenance;
         // Back from a run returns to the table as it was.
-        if memory.destination.is_none() || !matches!(memory.jobs.status(deployments), Status::Done(_)) {
+        if memory.destination.is_none() || !matches!(memory.jobs.status(deployments), ReportStatus::Done(_)) {
             memory.start(deployments);
         }
         memory.view.clone()
@@ -121,7 +121,7 @@ impl View {
         let needs_slice = MEMORY.with_borrow_mut(|memory| {
             memory.view = Some(self.clone());
             memory.workers.feed(&mut memory.jobs, &self.deployments, on_outcome);
-            memory.workers.have_failed && matches!(memory.jobs.status(&self.deployments), Status::Running(_))
+            memory.workers.have_failed && matches!(memory.jobs.status(&self.deployments), ReportStatus::Running(_))
         });
         needs_slice.then(|| Timeout::new(0, move || self.run_slice()))
     }
@@ -145,7 +145,7 @@ impl View {
 
     fn page(&self, memory: &Memory) -> Html {
         let status = memory.jobs.status(&self.deployments);
-        let is_running = matches!(status, Status::Running(_));
+        let is_running = matches!(status, ReportStatus::Running(_));
         html! {
             <>
                 <div class="report-controls">
@@ -176,7 +176,7 @@ impl View {
         html! { <button type="button" {class} {disabled} {onclick}>{ self.texts.t(label) }</button> }
     }
 
-    fn options(&self, chosen: Options, is_running: bool) -> Html {
+    fn options(&self, chosen: ReportOptions, is_running: bool) -> Html {
         let onchange = self.on(|memory, event: Event| {
             let (choice, options) = (value_at(&event), &mut memory.jobs.options);
             (options.maintenance, options.pairs) = (choice == "maintenance", choice == "pairs");
@@ -211,7 +211,7 @@ impl View {
         }
     }
 
-    fn number(&self, label: Key, mut options: Options, field: fn(&mut Options) -> &mut u32) -> Html {
+    fn number(&self, label: Key, mut options: ReportOptions, field: fn(&mut ReportOptions) -> &mut u32) -> Html {
         // What is not a positive number becomes 0, which a report refuses with the allowed range.
         let onchange = self.on(move |memory, event: Event| {
             let input: HtmlInputElement = event.target_unchecked_into();
@@ -221,11 +221,11 @@ impl View {
         html! { <label>{ self.texts.t(label) }<input type="number" min="1" {value} {onchange}/></label> }
     }
 
-    fn result(&self, memory: &Memory, status: &Status<'_>) -> Html {
+    fn result(&self, memory: &Memory, status: &ReportStatus<'_>) -> Html {
         let texts = &*self.texts;
         match status {
-            Status::NotStarted => html! { <p class="quiet">{ texts.t(Key::ReportAbout) }</p> },
-            Status::Running(progress) => html! {
+            ReportStatus::NotStarted => html! { <p class="quiet">{ texts.t(Key::ReportAbout) }</p> },
+            ReportStatus::Running(progress) => html! {
                 <>
                     <label class="report-progress">
                         <progress value={progress.done.to_string()} max={progress.total.to_string()}/>
@@ -234,7 +234,7 @@ impl View {
                     { self.first_results(&memory.jobs) }
                 </>
             },
-            Status::Refused(deployment, error) => {
+            ReportStatus::Refused(deployment, error) => {
                 let mut why = wording::refusal(texts, error);
                 if !matches!(error, ExploreError::OutOfRange { .. }) {
                     why = texts
@@ -242,7 +242,7 @@ impl View {
                 }
                 html! { <p role="alert" data-tone="bad">{ why }</p> }
             }
-            Status::Done(reports) => {
+            ReportStatus::Done(reports) => {
                 let expand = self.on(|memory, _| memory.expanded += 1);
                 let (expanded, opened) = (memory.expanded, &memory.opened);
                 Table { texts, reports, expanded, opened, expand, open: &remember_line }.view()

@@ -1,18 +1,18 @@
 //! The picture of a deployment: its sites with their servers and clients, and the round trips between them.
 
-use super::controls::{Controls, block, words};
+use super::controls::{DeploymentControls, block, words};
 use super::drag::Drag;
 use super::message::ExploreMessage;
 use crate::widgets::icons;
 use yew::prelude::*;
-use zebu_lab_model::explore::designer::edit::{Edit, Piece};
-use zebu_lab_model::explore::designer::field::Field;
+use zebu_lab_model::explore::designer::edit::{DeploymentEdit, SitePiece};
+use zebu_lab_model::explore::designer::field::DeploymentField;
 use zebu_lab_model::texts::{Key, Texts};
 
 /// More clients than this have no dot of their own.
 const MAX_DOTS: u32 = 12;
 
-pub(super) fn picture(controls: &Controls<'_>) -> Html {
+pub(super) fn picture(controls: &DeploymentControls<'_>) -> Html {
     let count = controls.deployment.sites.len();
     let onpointermove = controls.send.reform(|at: PointerEvent| ExploreMessage::DragTo(at.client_x(), at.client_y()));
     html! {
@@ -25,26 +25,32 @@ pub(super) fn picture(controls: &Controls<'_>) -> Html {
 }
 
 /// The value of a piece's `data-piece`.
-pub(super) fn piece_name(piece: Piece) -> String {
+pub(super) fn piece_name(piece: SitePiece) -> String {
     match piece {
-        Piece::Server(index) => format!("server-{index}"),
-        Piece::Clients(site) => format!("clients-{site}"),
+        SitePiece::Server(index) => format!("server-{index}"),
+        SitePiece::Clients(site) => format!("clients-{site}"),
     }
 }
 
-fn site(controls: &Controls<'_>, index: usize) -> Html {
-    let Controls { texts, deployment, state, .. } = controls;
+fn site(controls: &DeploymentControls<'_>, index: usize) -> Html {
+    let DeploymentControls { texts, deployment, state, .. } = controls;
     let name = &deployment.sites[index].name;
     let named = |key| texts.fill(key, &[("name", name)]);
 
-    let mut head = vec![controls.input(texts.t(Key::DesignerSiteName), Field::SiteName(index))];
+    let mut head = vec![controls.input(texts.t(Key::DesignerSiteName), DeploymentField::SiteName(index))];
     if deployment.sites.len() > 1 {
-        head.push(controls.close_button(named(Key::DesignerSiteRemove), ExploreMessage::Edit(Edit::RemoveSite(index))));
+        head.push(
+            controls
+                .close_button(named(Key::DesignerSiteRemove), ExploreMessage::Edit(DeploymentEdit::RemoveSite(index))),
+        );
     }
 
     let members = (0..deployment.servers.len()).filter(|member| deployment.servers[*member].site == *name);
-    let add =
-        controls.button("btn ghost", texts.t(Key::DesignerServerAdd), ExploreMessage::Edit(Edit::AddServer(index)));
+    let add = controls.button(
+        "btn ghost",
+        texts.t(Key::DesignerServerAdd),
+        ExploreMessage::Edit(DeploymentEdit::AddServer(index)),
+    );
     let is_target = state.drag.as_ref().is_some_and(|drag| drag.over == Some(index));
     html! {
         <div class={if is_target { "design-site is-target" } else { "design-site" }} role="group"
@@ -56,8 +62,8 @@ fn site(controls: &Controls<'_>, index: usize) -> Html {
     }
 }
 
-fn server(controls: &Controls<'_>, index: usize, site: usize) -> Html {
-    let Controls { texts, deployment, .. } = controls;
+fn server(controls: &DeploymentControls<'_>, index: usize, site: usize) -> Html {
+    let DeploymentControls { texts, deployment, .. } = controls;
     let server = &deployment.servers[index];
     let facts = [
         Some(server.host.clone()),
@@ -77,17 +83,17 @@ fn server(controls: &Controls<'_>, index: usize, site: usize) -> Html {
     face.extend((deployment.leader == Some(server.id)).then(icons::crown));
 
     let class = if server.observer { "design-server is-observer" } else { "design-server" };
-    movable(controls, Piece::Server(index), site, class, label, face)
+    movable(controls, SitePiece::Server(index), site, class, label, face)
 }
 
-fn clients(controls: &Controls<'_>, site: usize) -> Html {
+fn clients(controls: &DeploymentControls<'_>, site: usize) -> Html {
     let (texts, count) = (controls.texts, controls.deployment.sites[site].clients);
     let dots = (0..count.min(MAX_DOTS)).map(|_| words("design-dot", String::new())).collect();
     let parts = vec![
-        movable(controls, Piece::Clients(site), site, "design-dots", texts.t(Key::DesignerClientsMove), dots),
-        controls.input(texts.t(Key::DesignerClientsCount), Field::Clients(site)),
+        movable(controls, SitePiece::Clients(site), site, "design-dots", texts.t(Key::DesignerClientsMove), dots),
+        controls.input(texts.t(Key::DesignerClientsCount), DeploymentField::Clients(site)),
         words("quiet", clients_word(texts, count)),
-        controls.assumed(Field::Clients(site)),
+        controls.assumed(DeploymentField::Clients(site)),
     ];
     block("design-clients", parts)
 }
@@ -98,14 +104,14 @@ fn clients_word(texts: &Texts, count: u32) -> String {
 
 /// A button that a pointer or the arrow keys move out of `site`.
 fn movable(
-    controls: &Controls<'_>,
-    piece: Piece,
+    controls: &DeploymentControls<'_>,
+    piece: SitePiece,
     site: usize,
     class: &'static str,
     label: String,
     face: Vec<Html>,
 ) -> Html {
-    let Controls { state, send, .. } = controls;
+    let DeploymentControls { state, send, .. } = controls;
     let count = controls.deployment.sites.len();
     let onpointerdown = send.reform(move |event| ExploreMessage::Hold(Drag::begin(piece, &event)));
     let send = send.clone();
@@ -122,14 +128,14 @@ fn movable(
     };
 
     let (onclick, is_open) = match piece {
-        Piece::Server(index) => {
+        SitePiece::Server(index) => {
             // A key makes a click that counts no presses.
             let onclick = controls.send.reform(move |event: MouseEvent| {
                 if event.detail() == 0 { ExploreMessage::Select(index) } else { ExploreMessage::Click(index) }
             });
             (Some(onclick), Some(state.selected == Some(index)))
         }
-        Piece::Clients(_) => (None, None),
+        SitePiece::Clients(_) => (None, None),
     };
     let offset = state.drag.as_ref().filter(|drag| drag.piece == piece).and_then(|drag| drag.offset);
     html! {
@@ -142,15 +148,17 @@ fn movable(
 }
 
 /// A line below the sites for each pair. Lines that would overlap get different depths.
-fn round_trips(controls: &Controls<'_>) -> Html {
-    let Controls { texts, deployment, .. } = controls;
+fn round_trips(controls: &DeploymentControls<'_>) -> Html {
+    let DeploymentControls { texts, deployment, .. } = controls;
     let sites = &deployment.sites;
     let (mut lines, mut first_depth) = (Vec::new(), 1);
     for span in 1..sites.len() {
         for (from, to) in (span..sites.len()).enumerate() {
             let label = texts.fill(Key::DesignerRoundTrip, &[("from", &sites[from].name), ("to", &sites[to].name)]);
-            let value =
-                vec![controls.input(label, Field::RoundTrip(from, to)), texts.t(Key::DesignerMilliseconds).into()];
+            let value = vec![
+                controls.input(label, DeploymentField::RoundTrip(from, to)),
+                texts.t(Key::DesignerMilliseconds).into(),
+            ];
             let style = format!("--from:{from};--span:{span};--depth:{}", first_depth + from % span);
             lines.push(html! { <div class="design-link" {style}>{ block("design-round-trip", value) }</div> });
         }

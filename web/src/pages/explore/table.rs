@@ -2,7 +2,7 @@
 
 use yew::prelude::*;
 use zebu_core::explore::{Apache, ApacheRun, Finding, Line, Report, SharedLine, side_by_side};
-use zebu_lab_model::explore::report::cells::{self, Cell, MEASURES};
+use zebu_lab_model::explore::report::cells::{self, MEASURES, ReportCell};
 use zebu_lab_model::explore::report::folding::{Folded, fold};
 use zebu_lab_model::explore::report::wording;
 use zebu_lab_model::route::Route;
@@ -155,7 +155,7 @@ impl Table<'_> {
     /// Each figure leads to the run that it is from. The keyboard stops once for each run.
     fn cells(&self, side: usize, report: &Report, line: &Line) -> Html {
         let cells = cells::of(self.texts, &report.deployment, line);
-        let view = |(index, own): (usize, &Cell)| {
+        let view = |(index, own): (usize, &ReportCell)| {
             let link = own.run.map(|run| address(report, line, run));
             cell(own, side, link, cells[..index].iter().all(|earlier| earlier.run != own.run))
         };
@@ -194,7 +194,7 @@ fn address(report: &Report, line: &Line, run: usize) -> String {
     Route::experiment(line.experiment(&report.deployment, run)).to_string()
 }
 
-fn cell(cell: &Cell, side: usize, link: Option<String>, is_tab_stop: bool) -> Html {
+fn cell(cell: &ReportCell, side: usize, link: Option<String>, is_tab_stop: bool) -> Html {
     let (side, width) = (side.to_string(), cell.width.to_string());
     html! {
         <td data-side={side} data-column={cell.column} data-tone={cell.tone} colspan={width}>

@@ -17,7 +17,7 @@ use zebu_lab_model::texts::{Key, Texts, captions, protocols};
 const VALUES: usize = 24;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct BranchDiffProps {
     pub found: Rc<BranchComparison>,
     pub names: [String; 2],
     /// Acknowledgements that commit.
@@ -60,7 +60,7 @@ fn outcome(t: &Texts, view: &WorldView) -> Vec<(String, String)> {
 }
 
 #[component]
-pub fn BranchDiff(Props { found, names, need }: &Props) -> Html {
+pub fn BranchDiff(BranchDiffProps { found, names, need }: &BranchDiffProps) -> Html {
     let t = &use_lab().texts;
     let [a, b] = &found.sides;
     let differs = !(a.first.is_empty() && b.first.is_empty());

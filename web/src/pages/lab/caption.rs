@@ -20,7 +20,7 @@ use zebu_lab_model::texts::{Caption as Words, Key, Texts};
 const LONG: usize = 80;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct CaptionProps {
     /// What happened and why.
     pub words: Words,
     pub countdown: Option<Countdown>,
@@ -32,7 +32,7 @@ pub struct Props {
 
 /// The caption area. Its height is constant, so that the picture keeps its size.
 #[component]
-pub fn Caption(Props { words, countdown, scenario, turn }: &Props) -> Html {
+pub fn Caption(CaptionProps { words, countdown, scenario, turn }: &CaptionProps) -> Html {
     let t = &use_lab().texts;
     let is_long = words.text.len() > LONG || words.why.len() > 2 * LONG;
     let is_over = scenario.as_ref().is_some_and(|scenario| !scenario.more);

@@ -23,7 +23,7 @@ pub enum FileKind {
 }
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct ShareProps {
     /// The address of the run: the text after `#`.
     pub saved: String,
     /// A shorter address of the same moment: the text after `#`.
@@ -35,7 +35,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Share(Props { saved, short, scenario, file }: &Props) -> Html {
+pub fn Share(ShareProps { saved, short, scenario, file }: &ShareProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let pasted = use_node_ref();
     let page = browser::page_address();

@@ -20,7 +20,7 @@ pub struct TwinRow {
 }
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct StageTextProps {
     /// Servers in order of id.
     pub rows: Vec<TwinRow>,
     /// The world's digest, while it stands still.
@@ -47,7 +47,7 @@ pub fn rows(view: &WorldView, mirror: Option<&Mirror>) -> Vec<TwinRow> {
 }
 
 #[component]
-pub fn StageText(Props { rows, digest, events, time, trace }: &Props) -> Html {
+pub fn StageText(StageTextProps { rows, digest, events, time, trace }: &StageTextProps) -> Html {
     let t = &use_lab().texts;
     let unknown = || "?".to_string();
     html! {

@@ -38,14 +38,14 @@ pub fn turn_card(t: &Texts, Turn { question, state, .. }: &Turn) -> Html {
 }
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct PlaceListProps {
     pub servers: Vec<ServerId>,
     pub you: Option<ServerId>,
 }
 
 /// The choice of the server whose place the student takes.
 #[component]
-pub fn PlaceList(Props { servers, you }: &Props) -> Html {
+pub fn PlaceList(PlaceListProps { servers, you }: &PlaceListProps) -> Html {
     let Lab { texts, send } = use_lab();
     let list = use_node_ref();
     let chosen = list.clone();

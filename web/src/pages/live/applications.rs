@@ -6,7 +6,7 @@ use crate::widgets::Dispatch;
 use yew::prelude::*;
 use zebu_core::stream::{Mirror, Presence};
 use zebu_core::tree::Tree;
-use zebu_lab_model::live::lookups::{Answer, Lookups};
+use zebu_lab_model::live::lookups::{LookupAnswer, Lookups};
 use zebu_lab_model::live::{self as model, incidents, wording as live};
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts};
@@ -44,7 +44,7 @@ fn present(t: &Texts, lookups: &Lookups, send: &Dispatch) -> Vec<Html> {
 }
 
 /// An answer, or what to show in its place.
-fn known<'a, T>(t: &Texts, answer: &'a Answer<T>) -> Result<&'a T, Vec<Html>> {
+fn known<'a, T>(t: &Texts, answer: &'a LookupAnswer<T>) -> Result<&'a T, Vec<Html>> {
     match answer {
         Some(Ok(answer)) => Ok(answer),
         Some(Err(why)) => Err(vec![gap(live::unknown(t, why))]),

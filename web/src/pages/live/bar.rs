@@ -7,7 +7,7 @@ use yew::prelude::*;
 use zebu_core::sim::origin::Assumption;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, LiveAction, Panel, View};
-use zebu_lab_model::live::health::Tone;
+use zebu_lab_model::live::health::HealthTone;
 use zebu_lab_model::live::{assumptions, health, incidents, wording as words};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::{Connection, Live};
@@ -152,7 +152,7 @@ impl Bar<'_> {
     /// The view of health has the headline itself.
     fn present(&self) -> Html {
         let t = &self.state.texts;
-        let stale = no_news(self.state).map(|words| (Tone::Unknown, words));
+        let stale = no_news(self.state).map(|words| (HealthTone::Unknown, words));
         let headline = stale.or_else(|| Some(health::headline(t, self.state.health()?)));
         match headline.filter(|_| self.state.view_options.view != View::Health) {
             Some((tone, words)) => html! { <p class="live-state" data-tone={tone.name()}>{ words }</p> },

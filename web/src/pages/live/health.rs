@@ -5,7 +5,7 @@ use crate::widgets::{Button, Dispatch};
 use yew::prelude::*;
 use zebu_core::stream::Mirror;
 use zebu_lab_model::action::{Action, LiveAction, Panel, Target};
-use zebu_lab_model::live::health::{self, Card, Tone};
+use zebu_lab_model::live::health::{self, Card, HealthTone};
 use zebu_lab_model::live::wording as live;
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
@@ -22,7 +22,7 @@ pub fn view(state: &State, send: &Dispatch) -> Html {
     let is_stale = state.live().is_some_and(Live::is_stale);
     if is_stale {
         for card in &mut cards {
-            card.tone = Tone::Unknown;
+            card.tone = HealthTone::Unknown;
         }
     }
 

@@ -84,7 +84,7 @@ fn clock(time: u64, span: &Range<i64>) -> String {
 }
 
 #[derive(Properties, PartialEq)]
-struct Props {
+struct IncidentsProps {
     chronicle: Rc<Chronicle>,
     servers: Vec<ServerId>,
     /// The time whose steps the page has.
@@ -100,7 +100,7 @@ struct Choice {
 }
 
 #[component]
-fn Incidents(props: &Props) -> Html {
+fn Incidents(props: &IncidentsProps) -> Html {
     let (lab, choice) = (use_lab(), use_state(Choice::default));
     let (t, chronicle) = (&*lab.texts, &*props.chronicle);
     let Range { start: from_ms, end: now_ms } = known_time(chronicle);
@@ -204,12 +204,12 @@ fn zoom_buttons(t: &Texts, known_ms: i64, chosen: Choice, choose: &Callback<Choi
 }
 
 /// Leads to the picture of a moment, if that can be had.
-fn show_button(t: &Texts, props: &Props, at_ms: i64) -> Option<Html> {
+fn show_button(t: &Texts, props: &IncidentsProps, at_ms: i64) -> Option<Html> {
     let can_show = props.chronicle.is_seekable || props.kept.contains(&at_ms);
     can_show.then(|| html! { <Button label={t.t(Key::PastShow)} action={Action::Live(LiveAction::ShowTime(at_ms))}/> })
 }
 
-fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -> Html {
+fn card(past: &Past<'_>, props: &IncidentsProps, incident: &Incident, has_cursor: bool) -> Html {
     let (t, time) = (past.t, past.time_of(incident));
     let near = (past.span.end - past.span.start) / 100;
     let is_chosen =
@@ -297,7 +297,7 @@ fn sessions(past: &Past<'_>, incident: &Incident, count: usize) -> String {
 }
 
 /// Says of which servers the list may lack incidents.
-fn witnesses(t: &Texts, Props { chronicle, servers, .. }: &Props) -> Html {
+fn witnesses(t: &Texts, IncidentsProps { chronicle, servers, .. }: &IncidentsProps) -> Html {
     let has = |id: ServerId, is_sampled: bool| {
         chronicle.witnesses.iter().any(|one| one.server == id && one.is_sampled == is_sampled)
     };

@@ -10,7 +10,7 @@ use zebu_lab_model::texts::Key;
 use zebu_live::znodes::Details;
 
 #[derive(Properties, PartialEq)]
-pub(super) struct Props {
+pub(super) struct ValueProps {
     pub details: Rc<Details>,
 }
 
@@ -19,7 +19,7 @@ fn bytes(details: &Details) -> &[u8] {
 }
 
 #[component]
-pub(super) fn Value(Props { details }: &Props) -> Html {
+pub(super) fn Value(ValueProps { details }: &ValueProps) -> Html {
     let (lab, choice) = (use_lab(), use_state(|| (None::<ValueFormat>, 0_usize)));
     let (t, forms) = (&lab.texts, ValueFormat::of(bytes(details)));
     let form = choice.0.filter(|form| forms.contains(form)).or(forms.first().copied()).unwrap_or(ValueFormat::Hex);

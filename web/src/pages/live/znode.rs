@@ -7,7 +7,7 @@ use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::client::access;
 use zebu_core::wire::record::Stat;
-use zebu_lab_model::live::lookups::Answer;
+use zebu_lab_model::live::lookups::LookupAnswer;
 use zebu_lab_model::live::wording as live;
 use zebu_lab_model::pictures::tree::kind_name;
 use zebu_lab_model::state::State;
@@ -18,7 +18,7 @@ use zebu_live::znodes::{ChangeKind, Details, WatchKind, Watcher, Znode, ZnodeCha
 /// The entries of a list that are always shown.
 const UNFOLDED: usize = 3;
 
-pub fn view(t: &Texts, answer: &Answer<Details>) -> Html {
+pub fn view(t: &Texts, answer: &LookupAnswer<Details>) -> Html {
     let details = match answer {
         None => return remark(t.t(Key::LiveReading)),
         Some(Err(why)) => return gap(live::unknown(t, why)),

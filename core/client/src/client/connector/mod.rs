@@ -171,7 +171,7 @@ const PROBE_MIN: Duration = Duration::from_millis(100);
 const MAX_PROBE: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum ConnectorPhase {
     /// Not connected. The next attempt is at `until`.
     Pause { until: Instant },
     /// The driver is connecting, until `until` at most.
@@ -206,7 +206,7 @@ struct Probes {
 pub struct Connector {
     client: Client,
     rotation: Rotation,
-    phase: Phase,
+    phase: ConnectorPhase,
     /// The number of unreachable servers in a row.
     unreachable: usize,
     last_request: u64,
@@ -223,7 +223,7 @@ impl Connector {
         Connector {
             client: if read_only { client.with_read_only() } else { client },
             rotation: Rotation::new(to.hosts, rng),
-            phase: Phase::Pause { until: Instant::ZERO },
+            phase: ConnectorPhase::Pause { until: Instant::ZERO },
             unreachable: 0,
             last_request: 0,
             waiting: VecDeque::new(),
@@ -335,9 +335,11 @@ impl Connector {
     /// When [`Connector::on_time`] has something to do.
     pub fn deadline(&self) -> Option<Instant> {
         let own = match self.phase {
-            Phase::Pause { until } | Phase::Dialing { until } | Phase::Up { until, served: None } => Some(until),
-            Phase::Up { .. } => self.client.deadline(),
-            Phase::Over => None,
+            ConnectorPhase::Pause { until }
+            | ConnectorPhase::Dialing { until }
+            | ConnectorPhase::Up { until, served: None } => Some(until),
+            ConnectorPhase::Up { .. } => self.client.deadline(),
+            ConnectorPhase::Over => None,
         };
         let probe = self.probes.filter(|probes| !probes.asking).map(|probes| probes.next);
         let waiting = self.waiting.front().map(|waiting| waiting.until);
@@ -347,17 +349,17 @@ impl Connector {
     /// Time has passed.
     pub fn on_time(&mut self, now: Instant, out: &mut Vec<ConnectorOutput>) {
         match self.phase {
-            Phase::Pause { until } if now >= until => self.dial(now, out),
-            Phase::Dialing { until } | Phase::Up { until, served: None } if now >= until => {
+            ConnectorPhase::Pause { until } if now >= until => self.dial(now, out),
+            ConnectorPhase::Dialing { until } | ConnectorPhase::Up { until, served: None } if now >= until => {
                 self.give_up(now, ConnectError::Silent, out);
             }
-            Phase::Up { .. } => {
+            ConnectorPhase::Up { .. } => {
                 let mut outputs = Vec::new();
                 self.client.on_time(now, &mut outputs);
                 self.pass_on(now, outputs, out);
                 self.probe(now, out);
             }
-            Phase::Pause { .. } | Phase::Dialing { .. } | Phase::Over => {}
+            ConnectorPhase::Pause { .. } | ConnectorPhase::Dialing { .. } | ConnectorPhase::Over => {}
         }
         // All have the same timeout, so the oldest expires first.
         while let Some(waiting) = self.waiting.pop_front_if(|waiting| now >= waiting.until) {
@@ -368,17 +370,17 @@ impl Connector {
     fn dial(&mut self, now: Instant, out: &mut Vec<ConnectorOutput>) {
         if let Some(host) = self.rotation.current() {
             let until = now + self.rotation.connect_timeout(self.client.timeout());
-            self.phase = Phase::Dialing { until };
+            self.phase = ConnectorPhase::Dialing { until };
             out.push(ConnectorOutput::Dial(host.clone()));
         } else {
-            self.phase = Phase::Over;
+            self.phase = ConnectorPhase::Over;
         }
     }
 
     /// The connection is open.
     pub fn on_dialed(&mut self, now: Instant, out: &mut Vec<ConnectorOutput>) {
-        let Phase::Dialing { until } = self.phase else { return };
-        self.phase = Phase::Up { until, served: None };
+        let ConnectorPhase::Dialing { until } = self.phase else { return };
+        self.phase = ConnectorPhase::Up { until, served: None };
         let mut outputs = Vec::new();
         self.client.on_connected(now, &mut outputs);
         self.pass_on(now, outputs, out);
@@ -387,11 +389,11 @@ impl Connector {
     /// The connection could not be made, or was lost.
     pub fn on_failed(&mut self, now: Instant, why: ConnectError, out: &mut Vec<ConnectorOutput>) {
         match self.phase {
-            Phase::Up { served: None, .. } if !why.is_unreachable() => {
+            ConnectorPhase::Up { served: None, .. } if !why.is_unreachable() => {
                 self.give_up(now, ConnectError::NotServing, out);
             }
-            Phase::Dialing { .. } | Phase::Up { .. } => self.give_up(now, why, out),
-            Phase::Pause { .. } | Phase::Over => {}
+            ConnectorPhase::Dialing { .. } | ConnectorPhase::Up { .. } => self.give_up(now, why, out),
+            ConnectorPhase::Pause { .. } | ConnectorPhase::Over => {}
         }
     }
 
@@ -403,7 +405,7 @@ impl Connector {
         }
         self.leave(now, out);
         let pause = self.rotation.move_on();
-        self.phase = Phase::Pause { until: now + pause };
+        self.phase = ConnectorPhase::Pause { until: now + pause };
         if self.unreachable > 0 && self.unreachable >= self.rotation.len() {
             self.unreachable = 0;
             for waiting in core::mem::take(&mut self.waiting) {
@@ -413,7 +415,7 @@ impl Connector {
     }
 
     fn leave(&mut self, now: Instant, out: &mut Vec<ConnectorOutput>) {
-        if let Phase::Up { served: Some(since), .. } = self.phase
+        if let ConnectorPhase::Up { served: Some(since), .. } = self.phase
             && now.since(since) >= GOOD_AFTER
         {
             self.rotation.served();
@@ -421,7 +423,7 @@ impl Connector {
         self.probes = None;
         out.push(ConnectorOutput::HangUp);
         // From here on new requests wait.
-        self.phase = Phase::Pause { until: now };
+        self.phase = ConnectorPhase::Pause { until: now };
         let mut outputs = Vec::new();
         self.client.on_disconnected(&mut outputs);
         self.pass_on(now, outputs, out);
@@ -429,7 +431,7 @@ impl Connector {
 
     /// The server has sent a frame (without its length).
     pub fn on_frame(&mut self, now: Instant, frame: Bytes, out: &mut Vec<ConnectorOutput>) {
-        if !matches!(self.phase, Phase::Up { .. }) {
+        if !matches!(self.phase, ConnectorPhase::Up { .. }) {
             return;
         }
         let mut outputs = Vec::new();
@@ -461,7 +463,7 @@ impl Connector {
                 self.finish(xid, Err(error), out);
             }
             ClientEvent::Connected { .. } => {
-                if let Phase::Up { served, .. } = &mut self.phase {
+                if let ConnectorPhase::Up { served, .. } = &mut self.phase {
                     *served = Some(now);
                 }
                 self.unreachable = 0;
@@ -476,7 +478,7 @@ impl Connector {
                 self.flush(now, out);
             }
             ClientEvent::Over(ending) => {
-                self.phase = Phase::Over;
+                self.phase = ConnectorPhase::Over;
                 self.probes = None;
                 for waiting in core::mem::take(&mut self.waiting) {
                     out.push(done(waiting.request_id, Err(RequestError::Over(ending))));

@@ -25,7 +25,7 @@ use zebu_protocol::wire::op::OpCode;
 
 /// The state of the connection and the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-enum State {
+enum ConnectionState {
     /// No connection.
     Away,
     /// The handshake was sent.
@@ -142,7 +142,7 @@ struct Pending {
 /// A client with at most one session. The driver owns the connection.
 #[derive(Clone, Debug, Serialize)]
 pub struct Client {
-    state: State,
+    state: ConnectionState,
     wished_ms: i32,
     /// Whether a server without a quorum is accepted.
     wants_read_only: bool,
@@ -177,7 +177,7 @@ impl Client {
     /// A client without a session that requests a session timeout of `wished_ms` milliseconds.
     pub fn new(wished_ms: i32) -> Client {
         Client {
-            state: State::Away,
+            state: ConnectionState::Away,
             wished_ms,
             wants_read_only: false,
             read_only: false,
@@ -233,7 +233,7 @@ impl Client {
 
     /// Whether requests can be sent.
     pub fn is_served(&self) -> bool {
-        self.state == State::Served
+        self.state == ConnectionState::Served
     }
 
     /// Whether the client is connected to a server without a quorum.
@@ -267,7 +267,7 @@ impl Client {
     /// How the session ended, if it has.
     pub fn ending(&self) -> Option<Ending> {
         match self.state {
-            State::Over(ending) => Some(ending),
+            ConnectionState::Over(ending) => Some(ending),
             _ => None,
         }
     }
@@ -284,10 +284,10 @@ impl Client {
 
     /// The connection is open: sends the handshake.
     pub fn on_connected(&mut self, now: Instant, out: &mut Vec<ClientOutput>) {
-        if matches!(self.state, State::Over(_)) {
+        if matches!(self.state, ConnectionState::Over(_)) {
             return;
         }
-        self.state = State::Greeting;
+        self.state = ConnectionState::Greeting;
         self.sent = now;
         let hello = ConnectRequest {
             protocol: 0,
@@ -302,8 +302,8 @@ impl Client {
 
     /// The connection is lost.
     pub fn on_disconnected(&mut self, out: &mut Vec<ClientOutput>) {
-        if matches!(self.state, State::Greeting | State::Proving { .. } | State::Served) {
-            self.state = State::Away;
+        if matches!(self.state, ConnectionState::Greeting | ConnectionState::Proving { .. } | ConnectionState::Served) {
+            self.state = ConnectionState::Away;
             out.push(ClientOutput::Event(ClientEvent::Disconnected));
         }
         self.credentials.lost();
@@ -350,9 +350,11 @@ impl Client {
         out: &mut Vec<ClientOutput>,
     ) -> Result<i32, ClientError> {
         match self.state {
-            State::Over(ending) => return Err(ClientError::Over(ending)),
-            State::Away | State::Greeting | State::Proving { .. } => return Err(ClientError::NotConnected),
-            State::Served => {}
+            ConnectionState::Over(ending) => return Err(ClientError::Over(ending)),
+            ConnectionState::Away | ConnectionState::Greeting | ConnectionState::Proving { .. } => {
+                return Err(ClientError::NotConnected);
+            }
+            ConnectionState::Served => {}
         }
         let xid = self.allocate_xid();
         self.send(now, Pending { xid, request, rooted }, out);
@@ -383,7 +385,7 @@ impl Client {
         credential: Credential,
         out: &mut Vec<ClientOutput>,
     ) -> Result<(), ClientError> {
-        if let State::Over(ending) = self.state {
+        if let ConnectionState::Over(ending) = self.state {
             return Err(ClientError::Over(ending));
         }
         if self.is_served() {
@@ -418,10 +420,10 @@ impl Client {
     /// What is wrong with it. The connection must be closed.
     pub fn on_frame(&mut self, now: Instant, frame: Bytes, out: &mut Vec<ClientOutput>) -> Result<(), ClientError> {
         match self.state {
-            State::Greeting => self.on_greeting(now, ConnectResponse::decode(frame)?, out),
-            State::Proving { xid, fresh } => self.on_proof(now, xid, fresh, frame, out)?,
-            State::Served => self.on_reply(frame, out)?,
-            State::Away | State::Over(_) => {}
+            ConnectionState::Greeting => self.on_greeting(now, ConnectResponse::decode(frame)?, out),
+            ConnectionState::Proving { xid, fresh } => self.on_proof(now, xid, fresh, frame, out)?,
+            ConnectionState::Served => self.on_reply(frame, out)?,
+            ConnectionState::Away | ConnectionState::Over(_) => {}
         }
         self.heard = now;
         Ok(())
@@ -454,7 +456,7 @@ impl Client {
     /// Sends a SASL token.
     fn prove(&mut self, now: Instant, token: Bytes, fresh: bool, out: &mut Vec<ClientOutput>) {
         let xid = self.allocate_xid();
-        self.state = State::Proving { xid, fresh };
+        self.state = ConnectionState::Proving { xid, fresh };
         self.sent = now;
         out.push(ClientOutput::Send(request_frame(xid, &Request::Sasl { token: Some(token) })));
     }
@@ -493,7 +495,7 @@ impl Client {
     }
 
     fn serve(&mut self, now: Instant, fresh: bool, out: &mut Vec<ClientOutput>) {
-        self.state = State::Served;
+        self.state = ConnectionState::Served;
         // These go out before the application hears of the connection, so that its requests can't overtake them. The
         // watches come last, because events depend on what the client may read.
         for packet in self.credentials.packets_for_new_connection() {
@@ -565,7 +567,7 @@ impl Client {
     }
 
     fn end(&mut self, ending: Ending, out: &mut Vec<ClientOutput>) {
-        self.state = State::Over(ending);
+        self.state = ConnectionState::Over(ending);
         self.watches.clear();
         self.leave_pending(out);
         out.push(ClientOutput::Event(ClientEvent::Over(ending)));
@@ -577,7 +579,7 @@ impl Client {
 
     /// When the client gives up a silent server.
     fn give_up_at(&self) -> Instant {
-        let since = if self.state == State::Greeting { self.sent } else { self.heard };
+        let since = if self.state == ConnectionState::Greeting { self.sent } else { self.heard };
         since + self.timeout * 2 / 3
     }
 
@@ -585,20 +587,21 @@ impl Client {
     /// sending, and another server after two thirds without a message.
     pub fn deadline(&self) -> Option<Instant> {
         match self.state {
-            State::Served => Some(self.ping_at().min(self.give_up_at())),
-            State::Greeting | State::Proving { .. } => Some(self.give_up_at()),
-            State::Away | State::Over(_) => None,
+            ConnectionState::Served => Some(self.ping_at().min(self.give_up_at())),
+            ConnectionState::Greeting | ConnectionState::Proving { .. } => Some(self.give_up_at()),
+            ConnectionState::Away | ConnectionState::Over(_) => None,
         }
     }
 
     /// Time has passed.
     pub fn on_time(&mut self, now: Instant, out: &mut Vec<ClientOutput>) {
-        if !matches!(self.state, State::Served | State::Greeting | State::Proving { .. }) {
+        if !matches!(self.state, ConnectionState::Served | ConnectionState::Greeting | ConnectionState::Proving { .. })
+        {
             return;
         }
         if now >= self.give_up_at() {
             out.push(ClientOutput::Reconnect);
-        } else if self.state == State::Served && now >= self.ping_at() {
+        } else if self.state == ConnectionState::Served && now >= self.ping_at() {
             self.sent = now;
             out.push(ClientOutput::Send(request_frame(xid::PING, &Request::Ping)));
         }

@@ -225,7 +225,7 @@ fn closing_ends_the_session() {
 #[test]
 fn sasl_comes_first() {
     use crate::client::sasl::SaslUser;
-    use zebu_protocol::auth::digest_md5::Server;
+    use zebu_protocol::auth::digest_md5::ServerExchange;
     use zebu_protocol::config::Secret;
     let user = |password: &str| SaslUser { user: "bob".into(), password: Secret::new(password) };
     let begin = |password| {
@@ -250,7 +250,7 @@ fn sasl_comes_first() {
     let users = [("bob".into(), Secret::new("secret"))].into();
     let say = |token: Bytes| Ok(Response::Token(Some(token)));
 
-    let (mut client, mut server) = (begin("secret"), Server::new(&[3; 30]));
+    let (mut client, mut server) = (begin("secret"), ServerExchange::new(&[3; 30]));
     let challenge = server.respond(&users, b"").unwrap();
     let out = answer(&mut client, 1, 0, say(challenge.token.clone())).unwrap();
     let proof = server.respond(&users, &token(&out)).unwrap();

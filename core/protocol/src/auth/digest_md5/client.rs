@@ -1,7 +1,7 @@
 //! The client's side: answers the server's challenge, and checks that the server knows the password too.
 
 use super::directives::{Directives, Realms, quoted};
-use super::{Failure, MAX_TOKEN_BYTES, NONCE_COUNT, Secrets, Service, require, same};
+use super::{Failure, LoginService, MAX_TOKEN_BYTES, NONCE_COUNT, Secrets, require, same};
 use crate::config::Secret;
 use alloc::format;
 use alloc::string::String;
@@ -14,7 +14,7 @@ pub struct Client {
     password: Secret,
     cnonce: String,
     step: ClientPhase,
-    service: Service,
+    service: LoginService,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,13 +35,13 @@ impl Client {
             password,
             cnonce: cnonce.into(),
             step: ClientPhase::Begin,
-            service: Service::Clients,
+            service: LoginService::Clients,
         }
     }
 
-    /// Sets what the login is for. The default is `Service::Clients`.
+    /// Sets what the login is for. The default is `LoginService::Clients`.
     #[must_use]
-    pub fn with_service(self, service: Service) -> Client {
+    pub fn with_service(self, service: LoginService) -> Client {
         Client { service, ..self }
     }
 

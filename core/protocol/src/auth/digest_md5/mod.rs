@@ -21,7 +21,7 @@ mod directives;
 mod server;
 
 pub use client::Client;
-pub use server::{NONCE_SIZE, Reply, Server};
+pub use server::{NONCE_SIZE, Reply, ServerExchange};
 
 use alloc::format;
 use alloc::string::String;
@@ -37,25 +37,25 @@ pub const SERVICE: &str = "zookeeper";
 
 /// What a login is for. A proof for one service is not valid for the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Service {
+pub enum LoginService {
     /// A client logs in at a server.
     Clients,
     /// A server logs in at another server.
     Quorum,
 }
 
-impl Service {
+impl LoginService {
     fn realm(self) -> &'static str {
         match self {
-            Service::Clients => REALM,
-            Service::Quorum => "zk-quorum-sasl-md5",
+            LoginService::Clients => REALM,
+            LoginService::Quorum => "zk-quorum-sasl-md5",
         }
     }
 
     fn uri(self) -> String {
         let name = match self {
-            Service::Clients => SERVICE,
-            Service::Quorum => "zookeeper-quorum",
+            LoginService::Clients => SERVICE,
+            LoginService::Quorum => "zookeeper-quorum",
         };
         format!("{name}/{}", self.realm())
     }

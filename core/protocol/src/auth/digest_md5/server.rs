@@ -1,7 +1,7 @@
 //! The server's side: sends a challenge, checks the response, and proves that it knows the password too.
 
 use super::directives::{Directives, Realms};
-use super::{Failure, MAX_TOKEN_BYTES, NONCE_COUNT, Secrets, Service, require, same};
+use super::{Failure, LoginService, MAX_TOKEN_BYTES, NONCE_COUNT, Secrets, require, same};
 use crate::collections::BTreeMap;
 use crate::config::Secret;
 use alloc::format;
@@ -24,10 +24,10 @@ pub struct Reply {
 /// The exchange with one client. As in Apache's server, there is only one attempt per connection. After that, every
 /// token fails.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Server {
+pub struct ServerExchange {
     nonce: String,
     step: ServerPhase,
-    service: Service,
+    service: LoginService,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,16 +40,16 @@ enum ServerPhase {
     Ended,
 }
 
-impl Server {
+impl ServerExchange {
     /// A new exchange. `nonce` is random and must not be reused.
-    pub fn new(nonce: &[u8; NONCE_SIZE]) -> Server {
-        Server { nonce: Base64::encode_string(nonce), step: ServerPhase::Begin, service: Service::Clients }
+    pub fn new(nonce: &[u8; NONCE_SIZE]) -> ServerExchange {
+        ServerExchange { nonce: Base64::encode_string(nonce), step: ServerPhase::Begin, service: LoginService::Clients }
     }
 
-    /// Sets what the login is for. The default is `Service::Clients`.
+    /// Sets what the login is for. The default is `LoginService::Clients`.
     #[must_use]
-    pub fn with_service(self, service: Service) -> Server {
-        Server { service, ..self }
+    pub fn with_service(self, service: LoginService) -> ServerExchange {
+        ServerExchange { service, ..self }
     }
 
     /// Processes the client's next token and returns the answer. `users` are all users with their passwords.

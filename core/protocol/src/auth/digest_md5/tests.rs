@@ -27,8 +27,8 @@ fn users() -> BTreeMap<String, Secret> {
         .into()
 }
 
-fn asked() -> Server {
-    let mut server = Server::new(&nonce());
+fn asked() -> ServerExchange {
+    let mut server = ServerExchange::new(&nonce());
     let reply = server.respond(&users(), b"").expect("the first token is empty");
     assert_eq!(reply, Reply { token: CHALLENGE.into(), user: None });
     server
@@ -98,7 +98,11 @@ fn the_server_rejects_invalid_tokens() {
         assert_eq!(server.respond(&users(), token.as_bytes()), Err(failure), "{token}");
         assert_eq!(server.respond(&users(), b""), Err(Failure::OutOfTurn), "there is no second try");
     }
-    assert_eq!(Server::new(&nonce()).respond(&users(), b"x"), Err(Failure::OutOfTurn), "the first token is empty");
+    assert_eq!(
+        ServerExchange::new(&nonce()).respond(&users(), b"x"),
+        Err(Failure::OutOfTurn),
+        "the first token is empty"
+    );
 }
 
 #[test]

@@ -22,7 +22,7 @@ pub struct SortedMap<K, V>(Vec<(K, V)>);
 pub struct SortedSet<K>(Vec<K>);
 
 /// The place of a key in a map.
-pub enum Entry<'a, K, V> {
+pub enum MapEntry<'a, K, V> {
     /// The key exists.
     Occupied(OccupiedEntry<'a, K, V>),
     /// The key doesn't exist.
@@ -226,10 +226,10 @@ impl<K: Ord, V> SortedMap<K, V> {
     }
 
     /// The place of a key.
-    pub fn entry(&mut self, key: K) -> Entry<'_, K, V> {
+    pub fn entry(&mut self, key: K) -> MapEntry<'_, K, V> {
         match self.find(&key) {
-            Ok(at) => Entry::Occupied(OccupiedEntry { list: &mut self.0, at }),
-            Err(at) => Entry::Vacant(VacantEntry { list: &mut self.0, at, key }),
+            Ok(at) => MapEntry::Occupied(OccupiedEntry { list: &mut self.0, at }),
+            Err(at) => MapEntry::Vacant(VacantEntry { list: &mut self.0, at, key }),
         }
     }
 
@@ -255,7 +255,7 @@ impl<K: Ord, V> SortedMap<K, V> {
     }
 }
 
-impl<'a, K, V> Entry<'a, K, V> {
+impl<'a, K, V> MapEntry<'a, K, V> {
     /// The value, which is `value` if there was none.
     pub fn or_insert(self, value: V) -> &'a mut V {
         self.or_insert_with(|| value)
@@ -264,8 +264,8 @@ impl<'a, K, V> Entry<'a, K, V> {
     /// The value, which is made if there was none.
     pub fn or_insert_with(self, make: impl FnOnce() -> V) -> &'a mut V {
         match self {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(make()),
+            MapEntry::Occupied(entry) => entry.into_mut(),
+            MapEntry::Vacant(entry) => entry.insert(make()),
         }
     }
 
@@ -278,8 +278,8 @@ impl<'a, K, V> Entry<'a, K, V> {
     }
 
     /// Changes the value if there is one.
-    pub fn and_modify(mut self, change: impl FnOnce(&mut V)) -> Entry<'a, K, V> {
-        if let Entry::Occupied(entry) = &mut self {
+    pub fn and_modify(mut self, change: impl FnOnce(&mut V)) -> MapEntry<'a, K, V> {
+        if let MapEntry::Occupied(entry) = &mut self {
             change(entry.get_mut());
         }
         self

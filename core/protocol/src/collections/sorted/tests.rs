@@ -1,6 +1,6 @@
 //! After any operations, a sorted vector and a B-tree have the same content.
 
-use super::{Entry, SortedMap, SortedSet};
+use super::{MapEntry, SortedMap, SortedSet};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
@@ -31,7 +31,7 @@ proptest! {
                     prop_assert!(tail.is_empty());
                 }
                 _ => {
-                    if let Entry::Occupied(mut entry) = ours.entry(key) {
+                    if let MapEntry::Occupied(mut entry) = ours.entry(key) {
                         prop_assert_eq!(*entry.key(), key);
                         entry.insert(value);
                         prop_assert_eq!(entry.get(), &value);

@@ -18,7 +18,7 @@ pub use reader::{SnapshotPart, SnapshotReader};
 
 use crate::disk::adler::Adler32;
 use crate::id::Zxid;
-use crate::wire::jute::{DecodeError, Fault, INT_SIZE, LONG_SIZE, Put, Reader};
+use crate::wire::jute::{DecodeError, FieldFault, INT_SIZE, LONG_SIZE, Put, Reader};
 use crate::wire::record::{Acl, SessionEntry};
 use crate::wire::snapshot_body::{BodyScanner, BodyWriter, NodeSink, StatPersisted, put_node};
 use bytes::{BufMut, Bytes, BytesMut};
@@ -212,7 +212,7 @@ impl Snapshot {
         let most = reader.remaining();
         let rest = file.slice(HEADER_SIZE.min(file.len())..);
         let Some(length) = BodyScanner::new(most).scan(&rest)? else {
-            let fault = Fault::Expected("an end mark before the end of the file");
+            let fault = FieldFault::Expected("an end mark before the end of the file");
             return Err(DecodeError::new("snapshot body", HEADER_SIZE, fault));
         };
         let body = reader.bytes(length, "snapshot body")?;
@@ -225,7 +225,7 @@ impl Snapshot {
 /// The error for a file of `length` bytes that doesn't end with [`TAIL`].
 fn truncated(length: usize) -> DecodeError {
     let at = length.saturating_sub(TAIL.len());
-    DecodeError::new("snapshot's last bytes", at, Fault::Expected("the mark that ends a complete file"))
+    DecodeError::new("snapshot's last bytes", at, FieldFault::Expected("the mark that ends a complete file"))
 }
 
 /// The part of a snapshot after the body. See [`Snapshot`].
@@ -264,18 +264,18 @@ fn read_end(before: Adler32, file: &Bytes, reader: &mut Reader) -> Result<Snapsh
     // A script with `>>` appends each backup to the earlier ones. The oldest must not pass for the whole file.
     let at = file.len() - reader.remaining();
     if file[at..].starts_with(&MAGIC.to_be_bytes()) {
-        return Err(DecodeError::new("a second snapshot", at, Fault::Expected("one snapshot in each file")));
+        return Err(DecodeError::new("a second snapshot", at, FieldFault::Expected("one snapshot in each file")));
     }
     Ok(SnapshotEnd { digest, last_zxid })
 }
 
 fn check_header(reader: &mut Reader) -> Result<(), DecodeError> {
     if reader.int("snapshot's magic")? != MAGIC {
-        return Err(DecodeError::new("snapshot's magic", 0, Fault::Expected("\"ZKSN\"")));
+        return Err(DecodeError::new("snapshot's magic", 0, FieldFault::Expected("\"ZKSN\"")));
     }
     let version = reader.int("snapshot's version")?;
     if version != VERSION {
-        return Err(DecodeError::new("snapshot's version", INT_SIZE, Fault::Unknown(i64::from(version))));
+        return Err(DecodeError::new("snapshot's version", INT_SIZE, FieldFault::Unknown(i64::from(version))));
     }
     reader.long("snapshot's dbid")?;
     Ok(())
@@ -300,11 +300,11 @@ fn check_seal(before: Adler32, file: &Bytes, reader: &mut Reader) -> Result<(), 
     sum.update(file.get(..at).unwrap_or_default());
     let computed = sum.value();
     if stored != i64::from(computed) {
-        return Err(DecodeError::new("seal", at, Fault::Checksum { stored, computed }));
+        return Err(DecodeError::new("seal", at, FieldFault::Checksum { stored, computed }));
     }
 
     if reader.ustring("end marker")? != MARK {
-        return Err(DecodeError::new("end marker", at + LONG_SIZE, Fault::Expected("\"/\"")));
+        return Err(DecodeError::new("end marker", at + LONG_SIZE, FieldFault::Expected("\"/\"")));
     }
     Ok(())
 }

@@ -53,7 +53,7 @@ const RECORD_START: [u8; 4] = [0; 4];
 const MAX_ZXID_DISTANCE: u64 = 1 << 40;
 
 /// The result of reading a record: the length of its entry and its zxid, or what is wrong.
-type Found = Result<(usize, Zxid), BadRecord>;
+type ScannedRecord = Result<(usize, Zxid), BadRecord>;
 
 /// What is there instead of a valid record.
 #[derive(Clone, Copy)]
@@ -73,7 +73,7 @@ struct WholeRecord {
 
 /// Checks the record at the start of `rest`, which contains at least the whole record or extends to the end of the
 /// file. Its entry may have `most` bytes.
-fn record_in(rest: &[u8], most: usize) -> Found {
+fn record_in(rest: &[u8], most: usize) -> ScannedRecord {
     let (Some(checksum), Some(length)) = (rest.first_chunk(), stored_length(rest)) else {
         return Err(BadRecord { why: LogFault::Cut, size: None });
     };
@@ -282,7 +282,7 @@ impl<S: LogSource> LogScanner<S> {
     }
 
     /// Reads the record at `at`.
-    fn record(&mut self, at: usize) -> Result<Found, S::Error> {
+    fn record(&mut self, at: usize) -> Result<ScannedRecord, S::Error> {
         let head = self.file.from(at, HEAD_SIZE + TxnHeader::SIZE)?;
         let length = stored_length(head).unwrap_or(0);
         let size = match LongHead::of(head) {

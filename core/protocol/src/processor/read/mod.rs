@@ -1,7 +1,7 @@
 //! Answers reads from the data tree of this server, and sets the watches that they ask for. A driver calls `ReadState`
 //! for each `ClientConnEffect::Read`. The server applies committed transactions through it, which fires the watches.
 
-pub use crate::wire::client::Member;
+pub use crate::wire::client::MultiReadPart;
 
 use super::count::Count;
 use super::watch::{Audience, Watch, WatchRegistry};
@@ -62,7 +62,7 @@ pub enum Found {
     /// The children of a znode. For getChildren2, also the Stat.
     Children(Arc<Names>, Option<Stat>),
     /// The results of a multiRead.
-    Members(Vec<Member>),
+    Members(Vec<MultiReadPart>),
     /// The paths of ephemeral znodes.
     Paths(Vec<Arc<str>>),
 }
@@ -85,10 +85,10 @@ impl Found {
     }
 }
 
-fn result_of(member: Member) -> OpResult {
+fn result_of(member: MultiReadPart) -> OpResult {
     match member {
-        Member::Result(result) => result,
-        Member::Children(names) => OpResult::Children(listed(&names)),
+        MultiReadPart::Result(result) => result,
+        MultiReadPart::Children(names) => OpResult::Children(listed(&names)),
     }
 }
 
@@ -318,7 +318,7 @@ impl ReadState {
     }
 
     /// Answers all operations from the same state. One that fails doesn't stop the others.
-    fn multi_read(&self, requester: Requester<'_>, ops: &[Request]) -> Result<Vec<Member>, ZkError> {
+    fn multi_read(&self, requester: Requester<'_>, ops: &[Request]) -> Result<Vec<MultiReadPart>, ZkError> {
         let mut acl_cache = AclCache::new(self.tree.rules(), requester.auth);
         let mut size = 0;
         let mut results = Vec::with_capacity(ops.len());
@@ -327,18 +327,18 @@ impl ReadState {
                 return Err(ZkError::MarshallingError);
             };
             let member = match self.tree.get(path) {
-                None => Member::Result(OpResult::Error(ZkError::NoNode.code())),
+                None => MultiReadPart::Result(OpResult::Error(ZkError::NoNode.code())),
                 Some(node) if !may_read(&self.tree, &mut acl_cache, node) => {
-                    Member::Result(OpResult::Error(ZkError::NoAuth.code()))
+                    MultiReadPart::Result(OpResult::Error(ZkError::NoAuth.code()))
                 }
                 Some(node) if matches!(op, Request::GetData { .. }) => {
                     let data = node.data_now();
                     size += data.as_ref().map_or(0, |data| data.len());
-                    Member::Result(OpResult::Data(data, node.stat()))
+                    MultiReadPart::Result(OpResult::Data(data, node.stat()))
                 }
                 Some(node) => {
                     size += node.children().len() * NAME_OVERHEAD_BYTES + node.children().bytes();
-                    Member::Children(node.children_now())
+                    MultiReadPart::Children(node.children_now())
                 }
             };
             results.push(member);

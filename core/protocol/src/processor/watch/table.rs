@@ -24,12 +24,12 @@ const SPLIT_AT_PATHS: usize = 4096;
 const KEPT_CAPACITY: usize = 16;
 
 /// A path and the connections that watch it.
-pub(super) type Entry = (Arc<str>, BTreeSet<ClientConnId>);
+pub(super) type WatchedPath = (Arc<str>, BTreeSet<ClientConnId>);
 
 #[derive(Clone)]
 pub(super) struct Table {
     /// One, or [`SHARDS`].
-    shards: Vec<HashTable<Entry>>,
+    shards: Vec<HashTable<WatchedPath>>,
     len: usize,
 }
 
@@ -49,13 +49,13 @@ impl Table {
         self.shards[shard].find(hash, |(key, _)| **key == *path).map(|(_, conns)| conns)
     }
 
-    pub fn get_mut(&mut self, path: &str) -> Option<&mut Entry> {
+    pub fn get_mut(&mut self, path: &str) -> Option<&mut WatchedPath> {
         let (shard, hash) = self.search_at(path)?;
         self.shards[shard].find_mut(hash, |(key, _)| **key == *path)
     }
 
     /// Adds a path that is not in the table.
-    pub fn insert(&mut self, entry: Entry) {
+    pub fn insert(&mut self, entry: WatchedPath) {
         if self.len == SPLIT_AT_PATHS && self.shards.len() == 1 {
             let whole = core::mem::replace(&mut self.shards, vec![HashTable::new(); SHARDS]);
             for entry in whole.into_iter().flatten() {
@@ -80,7 +80,7 @@ impl Table {
         Some(conns)
     }
 
-    fn place(&mut self, entry: Entry) {
+    fn place(&mut self, entry: WatchedPath) {
         let (shard, hash) = self.position(&entry.0);
         self.shards[shard].insert_unique(hash, entry, |(key, _)| hash_of(key));
     }

@@ -28,7 +28,7 @@ pub struct Manifest {
     /// Whose directories these are.
     pub claim: Claim,
     /// Whether something is open.
-    pub state: State,
+    pub state: FilesState,
     /// What was last written to `acceptedEpoch`.
     pub accepted: Option<RecordedEpoch>,
     /// What was last written to `currentEpoch`.
@@ -61,7 +61,7 @@ pub struct DataSetId(pub u64);
 
 /// Whether the files can be taken as they are.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum State {
+pub enum FilesState {
     /// They can.
     #[default]
     Normal,
@@ -75,12 +75,12 @@ pub enum State {
     Unfinished(String),
 }
 
-impl State {
+impl FilesState {
     /// The damage, if a repair is open.
     pub fn damage(&self) -> Option<&str> {
         match self {
-            State::Repairing(damage) | State::Copying(damage) => Some(damage),
-            State::Normal | State::Clearing | State::Unfinished(_) => None,
+            FilesState::Repairing(damage) | FilesState::Copying(damage) => Some(damage),
+            FilesState::Normal | FilesState::Clearing | FilesState::Unfinished(_) => None,
         }
     }
 }

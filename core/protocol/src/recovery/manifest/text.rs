@@ -1,6 +1,6 @@
 //! A manifest as text: lines with a key, a space and a value. The driver adds a checksum.
 
-use super::{DataSetId, FileIdentity, Manifest, MissedMembers, RecordedEpoch, Required, State};
+use super::{DataSetId, FileIdentity, FilesState, Manifest, MissedMembers, RecordedEpoch, Required};
 use crate::config::{Ensemble, Membership};
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use alloc::string::String;
@@ -48,13 +48,13 @@ impl fmt::Display for Manifest {
     }
 }
 
-fn write_state(f: &mut fmt::Formatter<'_>, state: &State) -> fmt::Result {
+fn write_state(f: &mut fmt::Formatter<'_>, state: &FilesState) -> fmt::Result {
     let (word, detail) = match state {
-        State::Normal => return f.write_str("\nstate normal"),
-        State::Clearing => return f.write_str("\nstate clearing"),
-        State::Repairing(damage) => ("repairing", damage),
-        State::Copying(damage) => ("copying", damage),
-        State::Unfinished(command) => ("unfinished", command),
+        FilesState::Normal => return f.write_str("\nstate normal"),
+        FilesState::Clearing => return f.write_str("\nstate clearing"),
+        FilesState::Repairing(damage) => ("repairing", damage),
+        FilesState::Copying(damage) => ("copying", damage),
+        FilesState::Unfinished(command) => ("unfinished", command),
     };
     // The detail may have a path, and a path may have any character.
     write!(f, "\nstate {word} {}", detail.replace(['\r', '\n'], " "))
@@ -129,13 +129,13 @@ impl Manifest {
     }
 }
 
-fn parse_state(value: &str) -> Result<State, InvalidManifest> {
+fn parse_state(value: &str) -> Result<FilesState, InvalidManifest> {
     match first_word(value) {
-        ("normal", _) => Ok(State::Normal),
-        ("clearing", _) => Ok(State::Clearing),
-        ("repairing", damage) => Ok(State::Repairing(damage.into())),
-        ("copying", damage) => Ok(State::Copying(damage.into())),
-        ("unfinished", command) => Ok(State::Unfinished(command.into())),
+        ("normal", _) => Ok(FilesState::Normal),
+        ("clearing", _) => Ok(FilesState::Clearing),
+        ("repairing", damage) => Ok(FilesState::Repairing(damage.into())),
+        ("copying", damage) => Ok(FilesState::Copying(damage.into())),
+        ("unfinished", command) => Ok(FilesState::Unfinished(command.into())),
         _ => Err(InvalidManifest),
     }
 }
@@ -226,11 +226,11 @@ ended-session ff00000000000001";
     fn every_state_and_an_empty_list_are_read_back() {
         let detail = || String::from("zebu data reset");
         let states = [
-            State::Normal,
-            State::Clearing,
-            State::Repairing(detail()),
-            State::Copying(detail()),
-            State::Unfinished(detail()),
+            FilesState::Normal,
+            FilesState::Clearing,
+            FilesState::Repairing(detail()),
+            FilesState::Copying(detail()),
+            FilesState::Unfinished(detail()),
         ];
         for state in states {
             for required in [None, Some(Required::default())] {
@@ -242,7 +242,7 @@ ended-session ff00000000000001";
 
     #[test]
     fn a_path_with_a_line_break_adds_no_line() {
-        let manifest = Manifest { state: State::Repairing("/a\nserver 7".into()), ..Manifest::default() };
+        let manifest = Manifest { state: FilesState::Repairing("/a\nserver 7".into()), ..Manifest::default() };
         assert_eq!(manifest.to_string().parse::<Manifest>().unwrap().claim.owner, None);
     }
 

@@ -9,7 +9,7 @@ mod records;
 mod tests;
 mod unused;
 
-use super::manifest::State;
+use super::manifest::FilesState;
 use crate::disk::survey::Survey;
 use crate::disk_integrity::DiskIntegrity;
 use crate::id::{Epoch, ServerId, Zxid};
@@ -26,12 +26,12 @@ pub struct Findings {
     /// What the small files and the names show.
     pub records: Records,
     /// What the snapshots and logs contain.
-    pub history: History,
+    pub history: ReadHistory,
 }
 
 /// The result of reading the newest valid snapshot and the log after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum History {
+pub enum ReadHistory {
     /// Everything could be read, and has no gap. The end may still be missing.
     Readable(Readable),
     /// A part can't be read, is missing, or contradicts its digest.
@@ -159,7 +159,7 @@ pub enum Refusal {
 pub enum Fault {
     /// These are not the server's directories.
     Mismatch(Mismatch),
-    /// See [`History::Unreadable`].
+    /// See [`ReadHistory::Unreadable`].
     Unreadable,
     /// The history ends before the manifest's floor.
     Behind {
@@ -188,7 +188,7 @@ pub enum Fault {
 /// Decides what a server does with its disk.
 pub fn judge(findings: &Findings, starter: Starter) -> Verdict {
     let records = &findings.records;
-    if let State::Unfinished(command) = &records.manifest.state {
+    if let FilesState::Unfinished(command) = &records.manifest.state {
         return Verdict::Refuse(Refusal::Unfinished(command.clone()));
     }
     if let Some(misplaced) = records.misplaced() {
@@ -250,7 +250,7 @@ impl Findings {
         if let Some(mismatch) = records.mismatch() {
             return Err(Fault::Mismatch(mismatch));
         }
-        let History::Readable(history) = self.history else { return Err(Fault::Unreadable) };
+        let ReadHistory::Readable(history) = self.history else { return Err(Fault::Unreadable) };
         let last = history.last;
         if let Some(required) = records.required()
             && last < required.floor()
@@ -314,8 +314,8 @@ fn load(records: &Records, history: Readable, epochs: Epochs, starter: Starter) 
 fn repair(findings: &Findings, fault: Fault) -> Repair {
     let records = &findings.records;
     let Survey { known, end } = match findings.history {
-        History::Unreadable(survey) => survey,
-        History::Readable(history) => {
+        ReadHistory::Unreadable(survey) => survey,
+        ReadHistory::Readable(history) => {
             let known = history.last.max(records.data.newest_snapshot.unwrap_or(Zxid::ZERO));
             Survey { known, end: (known > Zxid::ZERO).then_some(known) }
         }
@@ -344,6 +344,6 @@ fn shows_its_end(records: &Records, last: Zxid, fault: &Fault) -> bool {
     // Nobody knows what a missing directory contained. And once a repair has changed the files, they don't show the
     // history that was lost.
     let has_other_files = matches!(fault, Fault::Mismatch(_) | Fault::RepairOpen(_))
-        || matches!(records.manifest.state, State::Copying(_));
+        || matches!(records.manifest.state, FilesState::Copying(_));
     !has_other_files && records.required().is_none_or(|required| required.floor() <= last)
 }

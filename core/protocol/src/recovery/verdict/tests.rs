@@ -18,8 +18,8 @@ fn written(epoch: i64, inode: u64) -> RecordedEpoch {
     RecordedEpoch { epoch: Epoch(epoch), file: Some(FileIdentity { inode, born_ns: 1 }) }
 }
 
-fn readable(last: Zxid) -> History {
-    History::Readable(Readable { last, has_snapshot: true, has_znodes: true, is_doubtful: false })
+fn readable(last: Zxid) -> ReadHistory {
+    ReadHistory::Readable(Readable { last, has_snapshot: true, has_znodes: true, is_doubtful: false })
 }
 
 /// A member with two directories, whose log and floor end at 2:9.
@@ -43,7 +43,7 @@ fn used() -> Findings {
 }
 
 fn empty() -> Findings {
-    Findings { records: Records::default(), history: History::Readable(Readable::default()) }
+    Findings { records: Records::default(), history: ReadHistory::Readable(Readable::default()) }
 }
 
 fn integrity(findings: &Findings, starter: Starter) -> DiskIntegrity {
@@ -103,12 +103,12 @@ fn an_epoch_file_that_is_missing_older_or_corrupted_gets_the_epoch_of_the_manife
 
 #[test]
 fn a_damaged_member_votes_only_if_its_files_show_where_its_history_ended() {
-    let unreadable = |known, end| Findings { history: History::Unreadable(Survey { known, end }), ..used() };
+    let unreadable = |known, end| Findings { history: ReadHistory::Unreadable(Survey { known, end }), ..used() };
     let last = at(2, 9);
     assert_eq!(integrity(&unreadable(last, Some(last)), MEMBER), DiskIntegrity::Damaged { last });
 
     let mut copying = unreadable(last, Some(last));
-    copying.records.manifest.state = State::Copying("a gap".into());
+    copying.records.manifest.state = FilesState::Copying("a gap".into());
     let mut without_promises = unreadable(last, Some(last));
     (without_promises.records.accepted, without_promises.records.manifest.accepted) = (EpochFile::Missing, None);
     for findings in [unreadable(last, None), unreadable(at(2, 5), Some(at(2, 5))), copying, without_promises] {
@@ -119,7 +119,7 @@ fn a_damaged_member_votes_only_if_its_files_show_where_its_history_ended() {
 #[test]
 fn an_open_repair_takes_the_vote_of_a_member_and_keeps_its_promise() {
     let mut findings = used();
-    findings.records.manifest.state = State::Repairing("a gap".into());
+    findings.records.manifest.state = FilesState::Repairing("a gap".into());
     let expected = Repair {
         fault: Fault::RepairOpen("a gap".into()),
         epochs: Some(Epochs { accepted: Epoch(2), current: Epoch(2) }),
@@ -180,7 +180,7 @@ fn the_directory_of_another_member_is_refused_unless_it_never_had_a_znode() {
     let other = Starter { id: Some(ServerId(2)), ..MEMBER };
     assert_eq!(judge(&used(), other), Verdict::Refuse(Refusal::OtherOwner(ServerId(1))));
 
-    let unused = |last| History::Readable(Readable { last, has_snapshot: true, ..Readable::default() });
+    let unused = |last| ReadHistory::Readable(Readable { last, has_snapshot: true, ..Readable::default() });
     assert_eq!(judge(&Findings { history: unused(at(2, 9)), ..used() }, other), Verdict::Clear);
     // The transactions that are missing may have written znodes.
     assert!(matches!(judge(&Findings { history: unused(at(2, 8)), ..used() }, other), Verdict::Refuse(_)));
@@ -189,7 +189,7 @@ fn the_directory_of_another_member_is_refused_unless_it_never_had_a_znode() {
 #[test]
 fn no_server_starts_in_the_middle_of_a_command() {
     let mut findings = used();
-    findings.records.manifest.state = State::Unfinished("zebu data reset".into());
+    findings.records.manifest.state = FilesState::Unfinished("zebu data reset".into());
     for starter in [ALONE, MEMBER] {
         assert_eq!(judge(&findings, starter), Verdict::Refuse(Refusal::Unfinished("zebu data reset".into())));
     }

@@ -1,9 +1,9 @@
 //! A server is often started and tried before it is configured. Its directory then has an id, epochs and sessions that
 //! would keep it out of an ensemble. The same goes for a member that was started alone by mistake.
 
-use super::{Company, Findings, History, Starter};
+use super::{Company, Findings, ReadHistory, Starter};
 use crate::id::{Epoch, ServerId, Zxid};
-use crate::recovery::manifest::State;
+use crate::recovery::manifest::FilesState;
 
 /// What a server does with directories that may have been used with another id, or without its present members.
 pub(super) enum Takeover {
@@ -22,7 +22,7 @@ pub(super) fn takeover(findings: &Findings, starter: Starter) -> Takeover {
 
     let end = end_without_znodes(findings);
     // Another program may have stored znodes since the interruption.
-    if records.manifest.state == State::Clearing && end.is_some() {
+    if records.manifest.state == FilesState::Clearing && end.is_some() {
         return Takeover::Clear;
     }
     if records.mismatch().is_some() || records.manifest.state.damage().is_some() {
@@ -50,7 +50,7 @@ pub(super) fn takeover(findings: &Findings, starter: Starter) -> Takeover {
 
 /// The end of the history, if the files show that no znode was ever written. Damaged files may have had znodes.
 fn end_without_znodes(findings: &Findings) -> Option<Zxid> {
-    let History::Readable(history) = findings.history else { return None };
+    let ReadHistory::Readable(history) = findings.history else { return None };
     let is_behind = findings.records.required().is_some_and(|required| history.last < required.floor());
     (!history.has_znodes && !is_behind).then_some(history.last)
 }

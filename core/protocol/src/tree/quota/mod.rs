@@ -30,7 +30,7 @@ pub const STATS: &str = "zookeeper_stats";
 /// The limits of a subtree. `None` means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub struct Limits {
+pub struct QuotaLimits {
     /// Soft limit on znodes: only a warning.
     pub count: Option<i64>,
     /// Soft limit on bytes of data: only a warning.
@@ -41,11 +41,11 @@ pub struct Limits {
     pub bytes_hard: Option<i64>,
 }
 
-/// The znode `zookeeper_stats` has the same text form as the limits. So `exceeded` takes the usage as `Limits` too.
-impl Limits {
+/// The znode `zookeeper_stats` has the same text form as the limits. So `exceeded` takes the usage as `QuotaLimits` too.
+impl QuotaLimits {
     /// These limits, replaced by those that are set in `with`.
-    pub fn changed(self, with: Limits) -> Limits {
-        Limits {
+    pub fn changed(self, with: QuotaLimits) -> QuotaLimits {
+        QuotaLimits {
             count: with.count.or(self.count),
             bytes: with.bytes.or(self.bytes),
             count_hard: with.count_hard.or(self.count_hard),
@@ -54,7 +54,7 @@ impl Limits {
     }
 
     /// Whether `used` exceeds a limit: for znodes, and for bytes.
-    pub fn exceeded(&self, used: &Limits) -> (bool, bool) {
+    pub fn exceeded(&self, used: &QuotaLimits) -> (bool, bool) {
         let by_znodes = is_above(used.count, self.count) || is_above(used.count, self.count_hard);
         let by_bytes = is_above(used.bytes, self.bytes) || is_above(used.bytes, self.bytes_hard);
         (by_znodes, by_bytes)
@@ -66,7 +66,7 @@ fn is_above(used: Option<i64>, limit: Option<i64>) -> bool {
     used > limit
 }
 
-impl fmt::Display for Limits {
+impl fmt::Display for QuotaLimits {
     /// Apache's text form. Old parsers stop at the `=` before the first `;`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let number = |limit: Option<i64>| limit.unwrap_or(-1);
@@ -129,16 +129,16 @@ impl fmt::Display for Excess {
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Quota {
     /// The limits.
-    pub limits: Limits,
+    pub limits: QuotaLimits,
     /// The current size of the subtree. `None` if the quota has no `zookeeper_stats` znode, so that nothing is counted,
     /// and while a large subtree is still being counted.
     pub used: Option<Usage>,
 }
 
-impl Limits {
+impl QuotaLimits {
     /// Parses the data of a limits or stats znode. Invalid values mean no limit, as do empty ones and -1.
-    pub fn parse(data: &[u8]) -> Limits {
-        let mut limits = Limits::default();
+    pub fn parse(data: &[u8]) -> QuotaLimits {
+        let mut limits = QuotaLimits::default();
         for pair in String::from_utf8_lossy(data).split([',', ';']) {
             // There may be an `=` at the end, which made old parsers stop here.
             let mut parts = pair.split('=');
@@ -273,7 +273,7 @@ impl Tree {
             return;
         };
 
-        let limits = Limits::parse(limits_node.data_slice().unwrap_or_default());
+        let limits = QuotaLimits::parse(limits_node.data_slice().unwrap_or_default());
         let is_shown = self.exists(&stats_path(of));
         let used = if is_shown { self.quotas.0.get(of).and_then(|quota| quota.used) } else { None };
         self.quotas.0.insert(of.into(), Quota { limits, used });
@@ -362,25 +362,27 @@ mod tests {
 
     #[test]
     fn limits_are_read_as_clients_write_them() {
-        let limits = |count, bytes, count_hard, bytes_hard| Limits { count, bytes, count_hard, bytes_hard };
+        let limits = |count, bytes, count_hard, bytes_hard| QuotaLimits { count, bytes, count_hard, bytes_hard };
         for (text, expected) in [
             ("count=3,bytes=-1", limits(Some(3), None, None, None)),
             ("count=,bytes=5", limits(None, Some(5), None, None)),
             ("count=-1,bytes=5=;byteHardLimit=9;countHardLimit=0", limits(None, Some(5), Some(0), Some(9))),
             ("bytes=5,,;count=6", limits(Some(6), Some(5), None, None)),
-            ("", Limits::default()),
-            ("count", Limits::default()),
-            ("count=x,bytes=9999999999999999999999,other=1", Limits::default()),
+            ("", QuotaLimits::default()),
+            ("count", QuotaLimits::default()),
+            ("count=x,bytes=9999999999999999999999,other=1", QuotaLimits::default()),
         ] {
-            assert_eq!(Limits::parse(text.as_bytes()), expected, "{text:?}");
+            assert_eq!(QuotaLimits::parse(text.as_bytes()), expected, "{text:?}");
         }
-        assert_eq!(Limits::parse(b"\xff=,count=1").count, Some(1));
+        assert_eq!(QuotaLimits::parse(b"\xff=,count=1").count, Some(1));
     }
 
     #[test]
     fn the_right_limit_is_reported() {
-        let quota =
-            |text: &str| Quota { limits: Limits::parse(text.as_bytes()), used: Some(Usage { count: 5, bytes: 100 }) };
+        let quota = |text: &str| Quota {
+            limits: QuotaLimits::parse(text.as_bytes()),
+            used: Some(Usage { count: 5, bytes: 100 }),
+        };
         let excess = |of, would_be, limit, hard| Some(Excess { of, would_be, limit, hard });
         use Counted::{Bytes, Znodes};
         for (limits, count, bytes, expected) in [

@@ -47,7 +47,7 @@ pub struct SnapshotStream {
     /// The last znode that was written. Empty at first.
     path: String,
     /// The znodes whose children are being written, from the root down.
-    parents: Vec<Parent>,
+    parents: Vec<OpenParent>,
     /// The paths of the old versions that were written since the last call of `release`.
     written: Vec<String>,
     has_ended: bool,
@@ -55,7 +55,7 @@ pub struct SnapshotStream {
 
 /// A znode whose children are being written.
 #[derive(Clone, Debug)]
-struct Parent {
+struct OpenParent {
     /// The length of its path; 0 for the root.
     path_len: usize,
     children: Arc<Names>,
@@ -242,7 +242,11 @@ impl SnapshotStream {
         let path = if self.path == path::ROOT { "" } else { &self.path };
         put_node(&mut self.out, path, node.data_slice(), node.acl_key(), &node.stored_stat());
         if !node.children().is_empty() {
-            self.parents.push(Parent { path_len: path.len(), children: node.children_now(), next: NamesCursor::START });
+            self.parents.push(OpenParent {
+                path_len: path.len(),
+                children: node.children_now(),
+                next: NamesCursor::START,
+            });
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Watch events, and the numbers for kinds of watches.
 
-use crate::wire::jute::{DecodeError, Fault, INT_SIZE, Put, Reader};
+use crate::wire::jute::{DecodeError, FieldFault, INT_SIZE, Put, Reader};
 use alloc::sync::Arc;
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
@@ -68,7 +68,7 @@ impl AddWatchMode {
         Ok(match reader.int("mode")? {
             0 => AddWatchMode::Persistent,
             1 => AddWatchMode::PersistentRecursive,
-            other => return Err(DecodeError::new("mode of a watch", at, Fault::Unknown(i64::from(other)))),
+            other => return Err(DecodeError::new("mode of a watch", at, FieldFault::Unknown(i64::from(other)))),
         })
     }
 }
@@ -93,7 +93,7 @@ impl WatchType {
             3 => WatchType::Any,
             4 => WatchType::Persistent,
             5 => WatchType::PersistentRecursive,
-            other => return Err(DecodeError::new("type of a watch", at, Fault::Unknown(i64::from(other)))),
+            other => return Err(DecodeError::new("type of a watch", at, FieldFault::Unknown(i64::from(other)))),
         })
     }
 }
@@ -137,10 +137,10 @@ impl WatcherEvent {
         let mut reader = Reader::new(body);
         let code = reader.int("event type")?;
         let Some(kind) = EventKind::from_code(code) else {
-            return Err(DecodeError::new("event type", 0, Fault::Unknown(i64::from(code))));
+            return Err(DecodeError::new("event type", 0, FieldFault::Unknown(i64::from(code))));
         };
         if reader.int("event state")? != SYNC_CONNECTED {
-            return Err(DecodeError::new("event state", INT_SIZE, Fault::Expected("3, SyncConnected,")));
+            return Err(DecodeError::new("event state", INT_SIZE, FieldFault::Expected("3, SyncConnected,")));
         }
         Ok(WatcherEvent { kind, path: reader.ustring("path")?.into() })
     }

@@ -23,7 +23,7 @@ const MAX_COPIED_BYTES: usize = 512;
 
 /// One result of a multiRead.
 #[derive(Clone, Debug)]
-pub enum Member {
+pub enum MultiReadPart {
     /// A complete result.
     Result(OpResult),
     /// The children of a znode.
@@ -47,7 +47,7 @@ enum Rest {
     Nothing,
     Stat(Stat),
     Paths(vec::IntoIter<Arc<str>>),
-    Members(vec::IntoIter<Member>),
+    Members(vec::IntoIter<MultiReadPart>),
 }
 
 impl Listing {
@@ -70,8 +70,8 @@ impl Listing {
     }
 
     /// The reply to a multiRead.
-    pub fn of_members(members: Vec<Member>) -> Listing {
-        let size = HEAD_SIZE + members.iter().map(Member::size).sum::<usize>() + MultiHeader::SIZE;
+    pub fn of_members(members: Vec<MultiReadPart>) -> Listing {
+        let size = HEAD_SIZE + members.iter().map(MultiReadPart::size).sum::<usize>() + MultiHeader::SIZE;
         Listing { size, count: None, names: None, rest: Rest::Members(members.into_iter()) }
     }
 
@@ -171,15 +171,15 @@ impl Listing {
     }
 }
 
-impl Member {
+impl MultiReadPart {
     /// Its encoded size.
     fn size(&self) -> usize {
         match self {
-            Member::Children(names) => MultiHeader::SIZE + size_of_names(names),
-            Member::Result(OpResult::Data(data, _)) => {
+            MultiReadPart::Children(names) => MultiHeader::SIZE + size_of_names(names),
+            MultiReadPart::Result(OpResult::Data(data, _)) => {
                 MultiHeader::SIZE + INT_SIZE + data.as_ref().map_or(0, Bytes::len) + Stat::SIZE
             }
-            Member::Result(short) => {
+            MultiReadPart::Result(short) => {
                 let mut encoded = BytesMut::with_capacity(MultiHeader::SIZE + INT_SIZE);
                 short.encode(&mut encoded);
                 encoded.len()
@@ -191,11 +191,11 @@ impl Member {
     /// caller must append next.
     fn begin(self, out: &mut BytesMut) -> Option<Arc<Names>> {
         match self {
-            Member::Result(result) => {
+            MultiReadPart::Result(result) => {
                 result.encode(out);
                 None
             }
-            Member::Children(names) => {
+            MultiReadPart::Children(names) => {
                 MultiHeader { type_code: OpCode::GetChildren.code(), done: false, err: 0 }.encode(out);
                 // The count fits: `Listing::head` has checked that even the size of the whole reply fits into an `i32`.
                 out.put_i32(i32::try_from(names.len()).unwrap_or(i32::MAX));
@@ -245,7 +245,9 @@ mod tests {
             assert_pieces_form(&Listing::of_paths(paths), Response::Children(names.clone()));
 
             let short = [OpResult::Data(None, stat), OpResult::Data(Some("data".into()), stat), OpResult::Error(-101)];
-            let members = short.iter().flat_map(|one| [Member::Result(one.clone()), Member::Children(shared.clone())]);
+            let members = short
+                .iter()
+                .flat_map(|one| [MultiReadPart::Result(one.clone()), MultiReadPart::Children(shared.clone())]);
             let results = short.iter().flat_map(|one| [one.clone(), OpResult::Children(names.clone())]);
             assert_pieces_form(&Listing::of_members(members.collect()), Response::Multi(results.collect()));
         }

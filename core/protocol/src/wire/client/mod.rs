@@ -8,7 +8,7 @@ mod response;
 
 pub use connect::{ConnectRequest, ConnectResponse};
 pub use event::{AddWatchMode, EventKind, WatchType, WatcherEvent};
-pub use listing::{Listing, Member};
+pub use listing::{Listing, MultiReadPart};
 pub(crate) use request::multi_member;
 pub use request::{Request, WatchLists};
 pub use response::{AuthInfo, OpResult, Response};

@@ -2,7 +2,7 @@
 
 use super::event::{AddWatchMode, WatchType};
 use crate::id::Zxid;
-use crate::wire::jute::{BOOL_SIZE, DecodeError, Fault, INT_SIZE, Put, Reader};
+use crate::wire::jute::{BOOL_SIZE, DecodeError, FieldFault, INT_SIZE, Put, Reader};
 use crate::wire::op::OpCode;
 use crate::wire::record::Acl;
 use alloc::boxed::Box;
@@ -232,7 +232,7 @@ impl Request {
     ///
     /// # Errors
     /// If the body is not valid or has a null path that Apache's server can't process:
-    /// the answer is `ZkError::MarshallingError`. [`Fault::Unknown`] if
+    /// the answer is `ZkError::MarshallingError`. [`FieldFault::Unknown`] if
     /// the opcode has no [`Request`]: the answer is `ZkError::Unimplemented`.
     pub fn decode(op: OpCode, body: Bytes) -> Result<Request, DecodeError> {
         Request::read(op, &mut Reader::new(body))
@@ -322,14 +322,14 @@ fn members(reader: &mut Reader, allowed: fn(OpCode) -> bool, what: &'static str)
     while let Some((type_code, at)) = multi_member(reader)? {
         match OpCode::from_code(type_code) {
             Some(op) if allowed(op) => ops.push(Request::read(op, reader)?),
-            _ => return Err(DecodeError::new("type of a multi operation", at, Fault::Expected(what))),
+            _ => return Err(DecodeError::new("type of a multi operation", at, FieldFault::Expected(what))),
         }
     }
     Ok(ops)
 }
 
 pub(super) fn unknown_op(op: OpCode, reader: &Reader) -> DecodeError {
-    DecodeError::new("opcode", reader.position(), Fault::Unknown(i64::from(op.code())))
+    DecodeError::new("opcode", reader.position(), FieldFault::Unknown(i64::from(op.code())))
 }
 
 fn may_be_in_multi(op: OpCode) -> bool {

@@ -1,7 +1,7 @@
 //! Replies of servers.
 
 use super::request::{MultiHeader, multi_member, unknown_op};
-use crate::wire::jute::{DecodeError, Fault, INT_SIZE, Put, Reader};
+use crate::wire::jute::{DecodeError, FieldFault, INT_SIZE, Put, Reader};
 use crate::wire::op::OpCode;
 use crate::wire::record::{Acl, Stat};
 use alloc::string::String;
@@ -204,7 +204,7 @@ impl OpResult {
             Some(OpCode::GetChildren) => OpResult::Children(reader.ustrings("children")?),
             Some(OpCode::GetData) => OpResult::Data(reader.buffer("data")?, Stat::decode(reader)?),
             _ if type_code == ERROR_TYPE => OpResult::Error(reader.int("err")?),
-            _ => return Err(DecodeError::new("multi result's type", at, Fault::Unknown(i64::from(type_code)))),
+            _ => return Err(DecodeError::new("multi result's type", at, FieldFault::Unknown(i64::from(type_code)))),
         })
     }
 }

@@ -10,7 +10,7 @@ use crate::id::{ConnId, Epoch, ServerId, Zxid};
 use crate::protocol_event::{ProtocolEvent, SyncKind};
 use crate::wire::peer::PeerMsg;
 use crate::zab::state::{PeerEvent, PeerState, StepContext};
-use crate::zab::sync::{Plan, from_disk, plan};
+use crate::zab::sync::{SyncPlan, from_disk, plan};
 use alloc::vec::Vec;
 
 /// A smaller state is loaded too quickly to explain a silence.
@@ -104,7 +104,7 @@ impl Leader {
         &mut self,
         state: &PeerState,
         conn: ConnId,
-        plan: &Plan,
+        plan: &SyncPlan,
         last: Zxid,
         cx: &mut StepContext<'_>,
     ) {

@@ -1,6 +1,6 @@
 //! Broadcast, the paper's phase 3: the learner logs, acknowledges and commits transactions, in the leader's order.
 
-use super::{Learner, LearnerStep, Refusal, check_epoch};
+use super::{Learner, LearnerStep, PacketRefusal, check_epoch};
 use crate::config::BrokenRule;
 use crate::error::Violation;
 use crate::id::{Epoch, ServerId, Zxid};
@@ -17,7 +17,7 @@ impl Learner {
         epoch: Epoch,
         msg: PeerMsg,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         debug_assert_eq!(self.established(), Some(epoch), "the broadcast begins with UPTODATE");
 
         match msg {
@@ -52,7 +52,7 @@ impl Learner {
         zxid: Zxid,
         txn: Bytes,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         append(state, epoch, zxid, txn, cx)?;
         if state.breaks(BrokenRule::AckBeforeSync) {
             self.acknowledge_proposals(state, cx);
@@ -90,14 +90,14 @@ impl Learner {
         zxid: Zxid,
         designated: Option<ServerId>,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         // The sync has already included it.
         if zxid <= state.history.committed() {
             return Ok(());
         }
         // All servers must pass through the same states, so no commit may be skipped.
         if state.history.next_uncommitted().is_none_or(|next| next.zxid != zxid) {
-            return Err(Refusal::Violation(Violation::UnknownCommit(zxid)));
+            return Err(PacketRefusal::Violation(Violation::UnknownCommit(zxid)));
         }
 
         let before = state.members.committed.version();
@@ -113,7 +113,7 @@ pub(super) fn append(
     zxid: Zxid,
     txn: Bytes,
     cx: &mut StepContext<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), PacketRefusal> {
     check_epoch(zxid, epoch)?;
 
     // A learner that joins may get the same transaction as history and as a proposal.
@@ -123,10 +123,10 @@ pub(super) fn append(
     }
     // Votes and synchronisation only compare the ends of logs. So a log must have everything before its end.
     if !zxid.follows(last) {
-        return Err(Refusal::Violation(Violation::Gap { got: zxid, after: last }));
+        return Err(PacketRefusal::Violation(Violation::Gap { got: zxid, after: last }));
     }
 
-    let malformed = |why| Refusal::Violation(Violation::Malformed(why));
+    let malformed = |why| PacketRefusal::Violation(Violation::Malformed(why));
     cx.state_machine.check(zxid, &txn).map_err(malformed)?;
     let change = state.change_in(zxid, &txn, cx.state_machine).map_err(|why| malformed(why.to_string()))?;
     state.append(zxid, txn, change, cx);

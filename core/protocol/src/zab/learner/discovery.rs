@@ -1,6 +1,6 @@
 //! Discovery, the paper's phase 1: the learner promises the leader's epoch, and so refuses all earlier leaders.
 
-use super::{Learner, LearnerStep, Refusal};
+use super::{Learner, LearnerStep, PacketRefusal};
 use crate::config::BrokenRule;
 use crate::effect::DropReason;
 use crate::error::Violation;
@@ -46,7 +46,7 @@ impl Learner {
         conn: ConnId,
         epoch: Epoch,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         debug_assert!(matches!(self.step, LearnerStep::AwaitEpoch { .. }), "a connection has only one promise");
         self.check_offered_epoch(state, conn, epoch, cx)?;
 
@@ -76,24 +76,24 @@ impl Learner {
         conn: ConnId,
         epoch: Epoch,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         // Suppose that this server was run alone, and has used this epoch for other transactions than the leader's.
         if state.has_left_alone(self.leader, epoch) {
             state.refused_server = Some((self.leader, state.history.last()));
-            return Err(Refusal::StandDown(StandDown::StaleLeader));
+            return Err(PacketRefusal::StandDown(StandDown::StaleLeader));
         }
 
         // Suppose that this leader was cut off, and a later one has got this server's promise. That one relies on knowing
         // all that can be committed in earlier epochs. So this server must not help to commit more in them.
         if epoch < state.accepted && !state.breaks(BrokenRule::IgnoreEpoch) {
             cx.drop_conn(conn, DropReason::Violation(Violation::StaleEpoch { got: epoch, promised: state.accepted }));
-            return Err(Refusal::StandDown(StandDown::StaleLeader));
+            return Err(PacketRefusal::StandDown(StandDown::StaleLeader));
         }
 
         // After a promise of a wrong, huge epoch this server could never follow another leader.
         let limit = state.epoch_limit();
         if epoch > limit {
-            return Err(Refusal::Violation(Violation::Unexpected {
+            return Err(PacketRefusal::Violation(Violation::Unexpected {
                 got: format!("LEADERINFO of epoch {epoch}"),
                 expected: format!("epoch {limit} or earlier"),
             }));

@@ -258,8 +258,8 @@ impl Learner {
 
         match self.handle(state, conn, msg, cx) {
             Ok(()) => Ok(()),
-            Err(Refusal::StandDown(why)) => Err(why),
-            Err(Refusal::Violation(violation)) => {
+            Err(PacketRefusal::StandDown(why)) => Err(why),
+            Err(PacketRefusal::Violation(violation)) => {
                 cx.drop_conn(conn, DropReason::Violation(violation));
                 Err(StandDown::LeaderViolation)
             }
@@ -273,7 +273,7 @@ impl Learner {
         conn: ConnId,
         msg: PeerMsg,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         debug_assert_eq!(self.connection(), Some(conn), "only the leader's packets count");
 
         match (&self.step, msg) {
@@ -308,7 +308,12 @@ impl Learner {
     }
 
     /// Ends the role if a reconfiguration since version `before` has changed it, or has changed the leader.
-    fn members_changed(&mut self, state: &PeerState, before: i64, designated: Option<ServerId>) -> Result<(), Refusal> {
+    fn members_changed(
+        &mut self,
+        state: &PeerState,
+        before: i64,
+        designated: Option<ServerId>,
+    ) -> Result<(), PacketRefusal> {
         if state.members.committed.version() == before {
             return Ok(());
         }
@@ -324,7 +329,7 @@ impl Learner {
         }
 
         self.next = next_leader;
-        Err(Refusal::StandDown(StandDown::Reconfigured))
+        Err(PacketRefusal::StandDown(StandDown::Reconfigured))
     }
 
     /// Whether it follows although the members have it as an observer, or the other way round.
@@ -340,14 +345,14 @@ impl Learner {
         conn: ConnId,
         zxid: Zxid,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         match self.step {
             // An established leader that runs Apache's server pings right after NEWLEADER, but drops a learner whose
             // next packet is not the acknowledgement of NEWLEADER. So don't answer.
             LearnerStep::Receiving { .. } | LearnerStep::PersistingSync { .. } => Ok(()),
             // The leader drops a follower that acknowledges nothing, but can't know about the disk of an observer.
             LearnerStep::Serving { .. } if !self.is_follower && state.is_disk_hung(cx.now.mono) => {
-                Err(Refusal::StandDown(StandDown::DiskHangs))
+                Err(PacketRefusal::StandDown(StandDown::DiskHangs))
             }
             _ => {
                 let touched: Vec<_> = core::mem::take(&mut state.touched).into_iter().collect();
@@ -359,8 +364,8 @@ impl Learner {
 }
 
 impl LearnerStep {
-    fn unexpected(&self, msg: &PeerMsg) -> Refusal {
-        Refusal::Violation(Violation::Unexpected { got: msg.name().into(), expected: self.expects().into() })
+    fn unexpected(&self, msg: &PeerMsg) -> PacketRefusal {
+        PacketRefusal::Violation(Violation::Unexpected { got: msg.name().into(), expected: self.expects().into() })
     }
 
     fn expects(&self) -> &'static str {
@@ -385,18 +390,18 @@ struct Promise {
 }
 
 /// Why a packet ends the role.
-enum Refusal {
+enum PacketRefusal {
     StandDown(StandDown),
     Violation(Violation),
 }
 
 /// Rejects a transaction of an epoch after the leader's. In the log, it would come after everything that later leaders
 /// propose.
-fn check_epoch(zxid: Zxid, epoch: Epoch) -> Result<(), Refusal> {
+fn check_epoch(zxid: Zxid, epoch: Epoch) -> Result<(), PacketRefusal> {
     if (Epoch(0)..=epoch).contains(&zxid.epoch()) {
         return Ok(());
     }
-    Err(Refusal::Violation(Violation::Unexpected {
+    Err(PacketRefusal::Violation(Violation::Unexpected {
         got: format!("transaction {zxid}"),
         expected: format!("a transaction of epoch {epoch} or earlier"),
     }))

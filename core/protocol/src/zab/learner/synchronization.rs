@@ -3,7 +3,7 @@
 //! The leader sends DIFF, TRUNC or SNAP, then the missing transactions, then NEWLEADER, and finally UPTODATE.
 
 use super::broadcast::append;
-use super::{Learner, LearnerStep, Promise, Refusal, check_epoch};
+use super::{Learner, LearnerStep, PacketRefusal, Promise, check_epoch};
 use crate::effect::{DropReason, Record};
 use crate::error::Violation;
 use crate::id::{ConnId, Epoch, Zxid};
@@ -27,7 +27,7 @@ impl Learner {
         Promise { conn, epoch }: Promise,
         target: Zxid,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         if self.prepare_for_diff(state, epoch, target, cx)? == DiffVerdict::AskForSnapshot {
             return self.request_snapshot(conn, cx);
         }
@@ -44,7 +44,7 @@ impl Learner {
         Promise { conn, epoch }: Promise,
         to: Zxid,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         debug_assert!(epoch <= state.accepted, "only a leader with a promise may change the history");
         self.keep_commits(state, to)?;
 
@@ -74,7 +74,7 @@ impl Learner {
         zxid: Zxid,
         body: Bytes,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         debug_assert!(epoch <= state.accepted, "only a leader with a promise may change the history");
         check_epoch(zxid, epoch)?;
 
@@ -98,7 +98,7 @@ impl Learner {
         state: &mut PeerState,
         msg: PeerMsg,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         let (LearnerStep::Receiving { epoch, commit_point, .. }
         | LearnerStep::PersistingSync { epoch, commit_point, .. }
         | LearnerStep::AwaitUpToDate { epoch, commit_point, .. }) = &mut self.step
@@ -143,7 +143,7 @@ impl Learner {
         leader_epoch: Epoch,
         config: &str,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PacketRefusal> {
         debug_assert!(matches!(self.step, LearnerStep::Receiving { .. }), "NEWLEADER comes after the history");
         let LearnerStep::Receiving { conn, epoch, commit_point } = self.step else { return Ok(()) };
 
@@ -151,10 +151,10 @@ impl Learner {
         if self.has_wrong_role(state) {
             // An open reconfiguration may need this server in its other role. Rejoin the same leader at once.
             self.next = Some(self.leader);
-            return Err(Refusal::StandDown(StandDown::Reconfigured));
+            return Err(PacketRefusal::StandDown(StandDown::Reconfigured));
         }
         if leader_epoch != epoch {
-            return Err(Refusal::Violation(Violation::Unexpected {
+            return Err(PacketRefusal::Violation(Violation::Unexpected {
                 got: format!("NEWLEADER of epoch {leader_epoch}"),
                 expected: format!("NEWLEADER of epoch {epoch}"),
             }));
@@ -188,7 +188,11 @@ impl Learner {
     }
 
     /// Step f.2.2, UPTODATE: applies the history and begins to serve. A quorum has it on disk now, so every later leader has it.
-    pub(super) fn on_up_to_date(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+    pub(super) fn on_up_to_date(
+        &mut self,
+        state: &mut PeerState,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), PacketRefusal> {
         let LearnerStep::AwaitUpToDate { conn, epoch, commit_point, acked } = self.step else {
             return Err(self.step.unexpected(&PeerMsg::UpToDate));
         };
@@ -213,7 +217,7 @@ impl Learner {
         epoch: Epoch,
         target: Zxid,
         cx: &mut StepContext<'_>,
-    ) -> Result<DiffVerdict, Refusal> {
+    ) -> Result<DiffVerdict, PacketRefusal> {
         // Suppose that this server has refused this leader before, because the leader lacked a commit. The leader may have
         // given that zxid to another transaction since. The logs then only seem to match.
         if state.refused_in(self.leader, epoch).is_some() {
@@ -247,19 +251,25 @@ impl Learner {
     /// Refuses to set the history back to `to` if that would remove a committed transaction.
     ///
     /// No leader asks for that while Zab's assumptions hold. One with the data of another ensemble may.
-    fn keep_commits(&self, state: &mut PeerState, to: Zxid) -> Result<(), Refusal> {
+    fn keep_commits(&self, state: &mut PeerState, to: Zxid) -> Result<(), PacketRefusal> {
         let Some(kept) = state.protected_after(to, self.leader, self.epoch(state)) else { return Ok(()) };
         state.refused_server = Some((self.leader, kept));
-        Err(Refusal::Violation(Violation::Unexpected {
+        Err(PacketRefusal::Violation(Violation::Unexpected {
             got: format!("a history that ends at {to}"),
             expected: format!("one with transaction {kept}"),
         }))
     }
 
     /// Replaces the history by the leader's state.
-    fn install(&self, state: &mut PeerState, zxid: Zxid, body: Bytes, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+    fn install(
+        &self,
+        state: &mut PeerState,
+        zxid: Zxid,
+        body: Bytes,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), PacketRefusal> {
         self.keep_commits(state, zxid)?;
-        cx.state_machine.install(zxid, &body).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
+        cx.state_machine.install(zxid, &body).map_err(|why| PacketRefusal::Violation(Violation::Malformed(why)))?;
 
         // The driver keeps the old files, unless the new state certainly has all that is in them.
         let is_contained = state.is_only_behind(self.leader, zxid) || state.repeats_sync(self.epoch(state), zxid);
@@ -277,21 +287,21 @@ impl Learner {
     }
 
     /// Reconnects to the same leader to get its whole state. No packet asks for that, so it will claim an empty log.
-    fn request_snapshot(&mut self, conn: ConnId, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+    fn request_snapshot(&mut self, conn: ConnId, cx: &mut StepContext<'_>) -> Result<(), PacketRefusal> {
         self.needs_snapshot = true;
         cx.drop_conn(conn, DropReason::RoleChanged);
-        self.try_again(cx).map_err(|_| Refusal::StandDown(StandDown::CannotTruncate))
+        self.try_again(cx).map_err(|_| PacketRefusal::StandDown(StandDown::CannotTruncate))
     }
 }
 
 /// Records that the leader has committed `zxid`. It is applied at the latest when UPTODATE arrives.
-fn advance_commit_point(state: &PeerState, commit_point: &mut Zxid, zxid: Zxid) -> Result<(), Refusal> {
+fn advance_commit_point(state: &PeerState, commit_point: &mut Zxid, zxid: Zxid) -> Result<(), PacketRefusal> {
     // The log or the snapshot with which the sync began already covers it. The commit point never moves back.
     if zxid <= *commit_point {
         return Ok(());
     }
     if state.history.get(zxid).is_none() {
-        return Err(Refusal::Violation(Violation::UnknownCommit(zxid)));
+        return Err(PacketRefusal::Violation(Violation::UnknownCommit(zxid)));
     }
     *commit_point = zxid;
     Ok(())

@@ -1,6 +1,6 @@
 //! What the lab shows of a server that runs the paper's Zab.
 
-use super::{Leadership, PaperZab, State};
+use super::{PaperZab, PaperZabLeadership, PaperZabState};
 use crate::compare::machine::MachineView;
 use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage};
@@ -15,13 +15,15 @@ use zebu_protocol::protocol_event::PhaseName;
 pub(super) fn of(server: &PaperZab) -> MachineView {
     let disk = &server.disk;
     let (state, role, leader) = match &server.state {
-        State::Looking => (DisplayState::Looking, Role::Looking, None),
-        State::Leading(leadership) if leadership.established => (DisplayState::Leading, Role::Leader, Some(server.id)),
-        State::Leading(_) => (DisplayState::Leading, Role::Prospective, Some(server.id)),
-        State::Following { leader, .. } => (DisplayState::Following, Role::Follower, Some(*leader)),
+        PaperZabState::Looking => (DisplayState::Looking, Role::Looking, None),
+        PaperZabState::Leading(leadership) if leadership.established => {
+            (DisplayState::Leading, Role::Leader, Some(server.id))
+        }
+        PaperZabState::Leading(_) => (DisplayState::Leading, Role::Prospective, Some(server.id)),
+        PaperZabState::Following { leader, .. } => (DisplayState::Following, Role::Follower, Some(*leader)),
     };
     let epoch = match &server.state {
-        State::Leading(Leadership { epoch: Some(epoch), .. }) => *epoch,
+        PaperZabState::Leading(PaperZabLeadership { epoch: Some(epoch), .. }) => *epoch,
         _ => disk.current,
     };
     let phase = phase(&server.state);
@@ -53,13 +55,13 @@ pub(super) fn of(server: &PaperZab) -> MachineView {
     }
 }
 
-fn phase(state: &State) -> PhaseName {
+fn phase(state: &PaperZabState) -> PhaseName {
     match state {
-        State::Looking => PhaseName::Election,
-        State::Leading(leadership) if leadership.established => PhaseName::Broadcast,
-        State::Leading(leadership) if leadership.fixed => PhaseName::Synchronization,
-        State::Leading(_) => PhaseName::Discovery,
-        State::Following { phase, .. } => *phase,
+        PaperZabState::Looking => PhaseName::Election,
+        PaperZabState::Leading(leadership) if leadership.established => PhaseName::Broadcast,
+        PaperZabState::Leading(leadership) if leadership.fixed => PhaseName::Synchronization,
+        PaperZabState::Leading(_) => PhaseName::Discovery,
+        PaperZabState::Following { phase, .. } => *phase,
     }
 }
 
@@ -86,7 +88,7 @@ fn log(server: &PaperZab) -> Vec<LogCell> {
 
 /// The proposals of an established leader, each with the servers that have acknowledged it.
 fn outstanding(server: &PaperZab) -> Vec<(Zxid, Vec<ServerId>)> {
-    let State::Leading(leadership) = &server.state else { return Vec::new() };
+    let PaperZabState::Leading(leadership) = &server.state else { return Vec::new() };
     if !leadership.established {
         return Vec::new();
     }

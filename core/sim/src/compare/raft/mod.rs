@@ -10,7 +10,7 @@ pub(super) use view::compare_servers;
 
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, Write};
-use crate::compare::raft::replication::Leadership;
+use crate::compare::raft::replication::RaftLeadership;
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::initial_state::InitialServer;
 use crate::sim::spec::{ElectionTimeout, RaftRule};
@@ -30,7 +30,7 @@ const REQUEST_TIMEOUT: u64 = 5000;
 
 /// What survives a crash.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Disk {
+struct RaftDisk {
     term: Epoch,
     /// Its vote in this term. [`ServerId::NONE`] if it was given before the run began.
     voted_for: Option<ServerId>,
@@ -38,11 +38,11 @@ struct Disk {
 }
 
 #[derive(Clone, Debug, Serialize)]
-enum State {
+enum RaftState {
     Follower,
     /// With the servers that have voted for it.
     Candidate(BTreeSet<ServerId>),
-    Leader(Leadership),
+    Leader(RaftLeadership),
 }
 
 /// One server.
@@ -52,8 +52,8 @@ pub(super) struct Raft {
     all: Vec<ServerId>,
     timeouts: ElectionTimeout,
     broken: Option<RaftRule>,
-    disk: Disk,
-    state: State,
+    disk: RaftDisk,
+    state: RaftState,
     /// The leader of its term, once it knows it.
     leader: Option<ServerId>,
     /// The number of entries that are committed as far as it knows. All of them are applied.
@@ -75,8 +75,8 @@ impl Raft {
             all: all.to_vec(),
             timeouts,
             broken,
-            disk: Disk::default(),
-            state: State::Follower,
+            disk: RaftDisk::default(),
+            state: RaftState::Follower,
             leader: None,
             commit: 0,
             timeout: 0,
@@ -94,7 +94,7 @@ impl Raft {
         };
 
         let voted_for = own.has_voted.then_some(ServerId::NONE);
-        self.disk = Disk { term: Epoch(term.into()), voted_for, log: log.into_iter().map(entry).collect() };
+        self.disk = RaftDisk { term: Epoch(term.into()), voted_for, log: log.into_iter().map(entry).collect() };
         self.short_timeouts = if own.times_out_first { 2 } else { 0 };
     }
 
@@ -123,11 +123,11 @@ impl Raft {
     }
 
     fn start_election(&mut self, out: &mut Output<'_>) {
-        let again = matches!(self.state, State::Candidate(_));
+        let again = matches!(self.state, RaftState::Candidate(_));
         self.disk.term = self.disk.term.next();
         self.disk.voted_for = Some(self.id);
         out.written = true;
-        self.state = State::Candidate(BTreeSet::from([self.id]));
+        self.state = RaftState::Candidate(BTreeSet::from([self.id]));
         self.leader = None;
         self.abandon_requests(out);
         self.step(if again { RaftStep::SplitVote } else { RaftStep::StartsElection }, StepValue::Nothing, &[], out);
@@ -156,7 +156,7 @@ impl Raft {
     }
 
     fn count_votes(&mut self, out: &mut Output<'_>) {
-        let State::Candidate(votes) = &self.state else { return };
+        let RaftState::Candidate(votes) = &self.state else { return };
         if votes.len() < self.majority() {
             return;
         }
@@ -164,7 +164,7 @@ impl Raft {
         self.step(RaftStep::Wins, StepValue::Nothing, &by, out);
         out.stop(Timer::Election);
         self.leader = Some(self.id);
-        self.state = State::Leader(Leadership::new(self.others(), self.disk.log.len()));
+        self.state = RaftState::Leader(RaftLeadership::new(self.others(), self.disk.log.len()));
         self.send_heartbeats(out);
         self.submit(out);
     }
@@ -175,19 +175,19 @@ impl Raft {
         self.disk.voted_for = None;
         out.written = true;
         self.leader = None;
-        if !matches!(self.state, State::Follower) {
+        if !matches!(self.state, RaftState::Follower) {
             self.step(RaftStep::StepsDown, StepValue::Nothing, &[from], out);
             self.follow(out);
         }
     }
 
     fn follow(&mut self, out: &mut Output<'_>) {
-        if matches!(self.state, State::Leader(_)) {
+        if matches!(self.state, RaftState::Leader(_)) {
             self.abandon_requests(out);
             out.stop(Timer::Heartbeat);
             self.wait_for_leader(out);
         }
-        self.state = State::Follower;
+        self.state = RaftState::Follower;
     }
 
     /// AppendEntries of this term: its sender is the leader.
@@ -252,7 +252,7 @@ impl Machine for Raft {
         match msg {
             RaftMsg::RequestVote(term, theirs) => self.on_request_vote(from, term, theirs, out),
             RaftMsg::Vote(_, granted) => {
-                if let State::Candidate(votes) = &mut self.state
+                if let RaftState::Candidate(votes) = &mut self.state
                     && current
                     && granted
                 {
@@ -262,7 +262,7 @@ impl Machine for Raft {
             }
             RaftMsg::Append(_, prev, entries, commit) => {
                 // Two servers lead in one term only if a rule is broken on purpose.
-                if current && !matches!(self.state, State::Leader(_)) {
+                if current && !matches!(self.state, RaftState::Leader(_)) {
                     self.recognise(from, out);
                     self.append(from, prev, entries, commit, out);
                 } else if !current {
@@ -311,7 +311,7 @@ impl Machine for Raft {
     fn checked_state(&self) -> CheckedState {
         CheckedState::Raft {
             term: self.disk.term,
-            leads: matches!(self.state, State::Leader(_)),
+            leads: matches!(self.state, RaftState::Leader(_)),
             log: self.disk.log.clone(),
             applied: self.commit,
         }

@@ -2,7 +2,7 @@
 
 use crate::compare::machine::{Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, Write};
-use crate::compare::raft::{HEARTBEAT, Raft, State};
+use crate::compare::raft::{HEARTBEAT, Raft, RaftState};
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::spec::RaftRule;
 use crate::sim::trace::step::StepValue;
@@ -25,16 +25,16 @@ pub(super) struct FollowerLog {
 
 /// What a server knows as long as it leads.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Leadership {
+pub(super) struct RaftLeadership {
     pub others: BTreeMap<ServerId, FollowerLog>,
     /// The number of entries that were reported as not committed although a majority has them.
     held_back: usize,
 }
 
-impl Leadership {
-    pub fn new(others: impl Iterator<Item = ServerId>, sent: usize) -> Leadership {
+impl RaftLeadership {
+    pub fn new(others: impl Iterator<Item = ServerId>, sent: usize) -> RaftLeadership {
         let progress = FollowerLog { sent, matched: 0, probing: true };
-        Leadership { others: others.map(|id| (id, progress)).collect(), held_back: 0 }
+        RaftLeadership { others: others.map(|id| (id, progress)).collect(), held_back: 0 }
     }
 
     /// The servers besides the leader that have at least this many entries.
@@ -58,7 +58,7 @@ impl Raft {
 
     /// AppendEntries with everything that this server doesn't have and that isn't on its way.
     fn send_entries(&mut self, to: ServerId, out: &mut Output<'_>) {
-        let State::Leader(leadership) = &mut self.state else { return };
+        let RaftState::Leader(leadership) = &mut self.state else { return };
         let Some(progress) = leadership.others.get_mut(&to) else { return };
         let sent = progress.sent;
         let entries = if progress.probing { &[] } else { self.disk.log.get(sent..).unwrap_or_default() };
@@ -69,7 +69,7 @@ impl Raft {
 
     pub(super) fn propose(&mut self, origin: ServerId, request_id: RequestId, write: Write, out: &mut Output<'_>) {
         // A request to a server that no longer leads: the sender will notice that too.
-        if !matches!(self.state, State::Leader(_)) {
+        if !matches!(self.state, RaftState::Leader(_)) {
             return;
         }
         let index = u32::try_from(self.disk.log.len() + 1).unwrap_or(u32::MAX);
@@ -129,7 +129,7 @@ impl Raft {
     }
 
     pub(super) fn on_appended(&mut self, from: ServerId, upto: usize, out: &mut Output<'_>) {
-        let State::Leader(leadership) = &mut self.state else { return };
+        let RaftState::Leader(leadership) = &mut self.state else { return };
         let Some(progress) = leadership.others.get_mut(&from) else { return };
         progress.matched = progress.matched.max(upto);
         if progress.probing {
@@ -143,7 +143,7 @@ impl Raft {
     }
 
     pub(super) fn on_rejected(&mut self, from: ServerId, prev: usize, have: usize, out: &mut Output<'_>) {
-        let State::Leader(leadership) = &mut self.state else { return };
+        let RaftState::Leader(leadership) = &mut self.state else { return };
         let Some(progress) = leadership.others.get_mut(&from) else { return };
         // Several heartbeats can be rejected for the same reason. One answer is enough.
         if progress.probing && progress.sent != prev {
@@ -157,7 +157,7 @@ impl Raft {
     /// Commits what a majority has. Only entries of the current term are counted. Those before them are committed with
     /// them.
     fn commit_entries(&mut self, out: &mut Output<'_>) {
-        let State::Leader(leadership) = &mut self.state else { return };
+        let RaftState::Leader(leadership) = &mut self.state else { return };
         let majority = self.all.len() / 2 + 1;
         let has_majority = |count: usize| leadership.having(count).count() + 1 >= majority;
         let Some(count) = (self.commit + 1..=self.disk.log.len()).rev().find(|count| has_majority(*count)) else {

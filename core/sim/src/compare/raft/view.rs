@@ -1,7 +1,7 @@
 //! How the lab shows a server of Raft.
 
 use crate::compare::machine::{MachineView, Timer};
-use crate::compare::raft::{HEARTBEAT, Raft, State};
+use crate::compare::raft::{HEARTBEAT, Raft, RaftState};
 use crate::compare::raft_messages::last;
 use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage};
@@ -33,9 +33,9 @@ pub(in crate::compare) fn compare_servers(servers: &mut [ServerView]) {
 impl Raft {
     pub(super) fn machine_view(&self) -> MachineView {
         let (state, role) = match &self.state {
-            State::Follower => (DisplayState::Following, Role::Follower),
-            State::Candidate(_) => (DisplayState::Looking, Role::Candidate),
-            State::Leader(_) => (DisplayState::Leading, Role::Leader),
+            RaftState::Follower => (DisplayState::Following, Role::Follower),
+            RaftState::Candidate(_) => (DisplayState::Looking, Role::Candidate),
+            RaftState::Leader(_) => (DisplayState::Leading, Role::Leader),
         };
         let electing = self.leader.is_none();
         let cell = |(index, entry): (usize, &super::Entry)| LogCell {
@@ -58,7 +58,7 @@ impl Raft {
             figures: self.figures(),
             badge: Some((Fact::Term, self.disk.term.to_string())),
             beside: Some(match &self.state {
-                State::Candidate(votes) => (Fact::Votes, self.share(votes.len())),
+                RaftState::Candidate(votes) => (Fact::Votes, self.share(votes.len())),
                 _ if electing => (Fact::VotedFor, self.voted_for()),
                 _ => (Fact::CommitIndex, self.committed_upto()),
             }),
@@ -74,7 +74,7 @@ impl Raft {
             quorum: self.majority(),
             rows: rows.into_iter().map(|(path, (data, at))| (path.into(), data.into(), at)).collect(),
             // The timeout of a server that hears its leader begins again with each heartbeat.
-            clock: (!matches!(self.state, State::Leader(_))).then(|| {
+            clock: (!matches!(self.state, RaftState::Leader(_))).then(|| {
                 (Timer::Election, Duration::from_millis(self.timeout), Duration::from_millis(HEARTBEAT * 3 / 2))
             }),
         }
@@ -83,9 +83,9 @@ impl Raft {
     fn figures(&self) -> ProtocolFigures {
         let timeout = Duration::from_millis(self.timeout);
         let (votes, election_timeout) = match &self.state {
-            State::Follower => (None, Some(timeout)),
-            State::Candidate(votes) => (Some(votes.len()), Some(timeout)),
-            State::Leader(_) => (None, None),
+            RaftState::Follower => (None, Some(timeout)),
+            RaftState::Candidate(votes) => (Some(votes.len()), Some(timeout)),
+            RaftState::Leader(_) => (None, None),
         };
         ProtocolFigures { votes, election_timeout, ..ProtocolFigures::default() }
     }
@@ -108,12 +108,12 @@ impl Raft {
 
     fn facts(&self) -> Vec<(Fact, String)> {
         let mut facts = Vec::from([(Fact::Term, self.disk.term.to_string()), (Fact::VotedFor, self.voted_for())]);
-        if let State::Candidate(votes) = &self.state {
+        if let RaftState::Candidate(votes) = &self.state {
             facts.push((Fact::Votes, self.share(votes.len())));
         }
         facts.push((Fact::LastEntry, last(&self.disk.log).to_string()));
         facts.push((Fact::CommitIndex, self.committed_upto()));
-        if !matches!(self.state, State::Leader(_)) {
+        if !matches!(self.state, RaftState::Leader(_)) {
             facts.push((Fact::ElectionTimeout, format!("{} ms", self.timeout)));
         }
         facts
@@ -121,7 +121,7 @@ impl Raft {
 
     /// The leader's entries that aren't committed, with the servers that have them.
     fn outstanding(&self) -> Vec<(Zxid, Vec<ServerId>)> {
-        let State::Leader(leadership) = &self.state else { return Vec::new() };
+        let RaftState::Leader(leadership) = &self.state else { return Vec::new() };
         let open = self.disk.log.iter().enumerate().skip(self.commit);
         let having = |count: usize| core::iter::once(self.id).chain(leadership.having(count)).collect();
         open.map(|(index, entry)| (entry.at, having(index + 1))).collect()

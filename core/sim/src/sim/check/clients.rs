@@ -54,7 +54,7 @@ impl ClientRecord {
 
 /// A response that a client gets, with its request.
 #[derive(Clone, Copy)]
-struct Exchange<'a> {
+struct AnsweredRequest<'a> {
     client: ClientId,
     /// The server that responds.
     home: ServerId,
@@ -132,7 +132,7 @@ impl Checks {
                 seen.persistent.on_connect();
             }
             ClientEvent::Answer { xid, zxid, request, outcome } => {
-                self.on_response(Exchange { client, home, xid: *xid, zxid: *zxid, request, outcome });
+                self.on_response(AnsweredRequest { client, home, xid: *xid, zxid: *zxid, request, outcome });
             }
             ClientEvent::Watch { event, armed, .. } => {
                 // After a setWatches, one deletion may be reported twice: for the data and for the children.
@@ -159,8 +159,8 @@ impl Checks {
         }
     }
 
-    fn on_response(&mut self, exchange: Exchange<'_>) {
-        let Exchange { client, home, xid, zxid, request, outcome } = exchange;
+    fn on_response(&mut self, exchange: AnsweredRequest<'_>) {
+        let AnsweredRequest { client, home, xid, zxid, request, outcome } = exchange;
         self.check_across_clients(exchange);
 
         let Some(seen) = self.clients.seen.get_mut(&client) else { return };
@@ -199,8 +199,8 @@ impl Checks {
     }
 
     /// Compares a response with what all clients know, if the sweep checks that.
-    fn check_across_clients(&mut self, exchange: Exchange<'_>) {
-        let Exchange { client, xid, zxid, request, outcome, .. } = exchange;
+    fn check_across_clients(&mut self, exchange: AnsweredRequest<'_>) {
+        let AnsweredRequest { client, xid, zxid, request, outcome, .. } = exchange;
         if let Some(order) = &mut self.real_time
             && let Err(why) = order.on_response(client, xid, zxid, request, outcome)
         {
@@ -213,8 +213,8 @@ impl Checks {
         }
     }
 
-    fn on_successful_write(&mut self, exchange: Exchange<'_>, session: SessionId) {
-        let Exchange { client, home, xid, zxid, .. } = exchange;
+    fn on_successful_write(&mut self, exchange: AnsweredRequest<'_>, session: SessionId) {
+        let AnsweredRequest { client, home, xid, zxid, .. } = exchange;
         self.clients.answered_writes += 1;
         if let Err(why) = self.history.answers(zxid, session, xid) {
             let why = format!("client {client}'s request {xid} was answered by server {home}, but {why}");

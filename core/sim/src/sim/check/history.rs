@@ -52,13 +52,13 @@ fn change_in(txn: &Bytes) -> Option<Ensemble> {
 }
 
 /// A violated invariant.
-pub(super) struct Mismatch {
+pub(super) struct HistoryMismatch {
     pub rule: Rule,
     pub why: String,
 }
 
-fn mismatch<T>(rule: Rule, why: String) -> Result<T, Mismatch> {
-    Err(Mismatch { rule, why })
+fn mismatch<T>(rule: Rule, why: String) -> Result<T, HistoryMismatch> {
+    Err(HistoryMismatch { rule, why })
 }
 
 /// The history, and the state that follows from it.
@@ -272,7 +272,7 @@ impl History {
         now: Zxid,
         own: &ServerHistory,
         processes: &[Process],
-    ) -> Result<(), Mismatch> {
+    ) -> Result<(), HistoryMismatch> {
         // The position in `order` that the server's next transaction must have.
         let mut at = 0;
         if before != Zxid::ZERO {
@@ -307,7 +307,7 @@ impl History {
         before: Zxid,
         base: Zxid,
         processes: &[Process],
-    ) -> Result<usize, Mismatch> {
+    ) -> Result<usize, HistoryMismatch> {
         if let Some(position) = self.position(base) {
             return Ok(position + 1);
         }
@@ -342,7 +342,7 @@ impl History {
         zxid: Zxid,
         txn: &Bytes,
         processes: &[Process],
-    ) -> Result<(), Mismatch> {
+    ) -> Result<(), HistoryMismatch> {
         let Some(placed) = self.order.get(at) else { return self.append(id, zxid, txn, processes) };
         if placed.zxid != zxid {
             let why =
@@ -357,7 +357,7 @@ impl History {
     }
 
     /// A server is the first to commit this transaction.
-    fn append(&mut self, id: ServerId, zxid: Zxid, txn: &Bytes, processes: &[Process]) -> Result<(), Mismatch> {
+    fn append(&mut self, id: ServerId, zxid: Zxid, txn: &Bytes, processes: &[Process]) -> Result<(), HistoryMismatch> {
         let last = self.last();
         if !zxid.follows(last) {
             let rule = if zxid <= last { Rule::Agreement } else { Rule::PrimaryOrder };
@@ -385,7 +385,7 @@ impl History {
     }
 
     /// Like `follow_sessions`, but an inherited transaction is never reported as wrong.
-    fn follow_effects(&mut self, zxid: Zxid, txn: &Txn) -> Result<(), Mismatch> {
+    fn follow_effects(&mut self, zxid: Zxid, txn: &Txn) -> Result<(), HistoryMismatch> {
         let Some(inherited) = &self.inherited else { return self.follow_sessions(txn) };
         if zxid > inherited.upto {
             return self.follow_sessions(txn);
@@ -400,7 +400,7 @@ impl History {
     }
 
     /// Removes the proposal of a committed transaction, which must have the same content.
-    fn take_proposal(&mut self, id: ServerId, zxid: Zxid, txn: &Bytes) -> Result<(), Mismatch> {
+    fn take_proposal(&mut self, id: ServerId, zxid: Zxid, txn: &Bytes) -> Result<(), HistoryMismatch> {
         let Some(proposal) = self.proposed.remove(&zxid) else {
             return mismatch(Rule::Integrity, format!("server {id} commits {zxid}, which no leader has proposed"));
         };
@@ -412,7 +412,7 @@ impl History {
     }
 
     /// A transaction that is committed must be on the disks of a quorum of the latest configuration.
-    fn check_quorum(&self, id: ServerId, zxid: Zxid, processes: &[Process]) -> Result<(), Mismatch> {
+    fn check_quorum(&self, id: ServerId, zxid: Zxid, processes: &[Process]) -> Result<(), HistoryMismatch> {
         if let Err(few) = self.still_durable(zxid, processes) {
             let why = format!("server {id} commits {zxid}, which is only durable on {few}");
             return mismatch(Rule::QuorumBeforeCommit, why);
@@ -445,7 +445,7 @@ impl History {
     }
 
     /// Follows the effects of a transaction on sessions and their ephemeral znodes.
-    fn follow_sessions(&mut self, txn: &Txn) -> Result<(), Mismatch> {
+    fn follow_sessions(&mut self, txn: &Txn) -> Result<(), HistoryMismatch> {
         let TxnHeader { session, cxid, .. } = txn.header;
         match &txn.body {
             TxnBody::CreateSession { .. } => {
@@ -476,7 +476,7 @@ impl History {
     }
 
     /// If the transaction lists the `deleted` znodes, they must be those that the session owns.
-    fn close_session(&mut self, session: SessionId, deleted: Option<&[String]>) -> Result<(), Mismatch> {
+    fn close_session(&mut self, session: SessionId, deleted: Option<&[String]>) -> Result<(), HistoryMismatch> {
         self.sessions.remove(&session);
         self.asked.remove(&session);
 

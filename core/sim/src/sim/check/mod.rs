@@ -13,7 +13,7 @@ mod real_time;
 
 use crate::sim::check::ledger::Ledger;
 use crate::sim::disk::Media;
-use crate::sim::process::{Process, Setup};
+use crate::sim::process::{Process, ServerSetup};
 pub use crate::sim::rule::Rule;
 use crate::sim::spec::WorldSpec;
 use alloc::boxed::Box;
@@ -22,7 +22,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use clients::ClientRecords;
-use history::{History, Mismatch};
+use history::{History, HistoryMismatch};
 use real_time::RealTime;
 use serde::Serialize;
 use zebu_protocol::collections::BTreeMap;
@@ -530,10 +530,10 @@ impl Checks {
         self.check_delivery_order(id, own, before, now);
 
         // An operator has written this server's member list, so its quorums may differ from those known so far.
-        if process.setup != Setup::World {
+        if process.setup != ServerSetup::World {
             self.history.use_list(now, &server.peer().members().committed);
         }
-        if let Err(Mismatch { rule, why }) = self.history.follow(id, before, now, own, processes) {
+        if let Err(HistoryMismatch { rule, why }) = self.history.follow(id, before, now, own, processes) {
             self.violate(rule, why);
         }
         self.check_tree(id, tree, now);

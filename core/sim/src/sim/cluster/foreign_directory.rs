@@ -6,7 +6,7 @@ use crate::sim::cluster::Cluster;
 use crate::sim::command::{Command, OPERATOR};
 use crate::sim::disk::Media;
 use crate::sim::fault::bound;
-use crate::sim::process::Setup;
+use crate::sim::process::ServerSetup;
 use crate::sim::rule::Rule;
 use crate::sim::spec::{StartMode, WorldSpec};
 use alloc::format;
@@ -44,7 +44,7 @@ impl Cluster {
         let began = self.servers.processes[index].clock.now(self.cx.now).wall_ms - age_ms;
         let members = self.servers.processes.config_of(&self.cx.options, index).ensemble.with_version(0);
         for process in other.servers.processes.iter_mut() {
-            process.configure(Setup::Listed, members.clone());
+            process.configure(ServerSetup::Listed, members.clone());
             process.clock.begin_after(began);
         }
         other.serve_once(&members, index, if epoch == 1 { writes } else { 0 })?;

@@ -5,7 +5,7 @@ use crate::sim::cluster::{Cluster, FollowUp};
 use crate::sim::command::{MemberList, Operation, Port};
 use crate::sim::disk::Media;
 use crate::sim::net::{ChannelId, ConnKind};
-use crate::sim::process::{Process, Setup};
+use crate::sim::process::{Process, ServerSetup};
 use crate::sim::view::Place;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -83,10 +83,10 @@ impl Cluster {
         let process = &mut self.servers.processes[index];
         let server = process.id;
         match what {
-            Operation::Configure(list) => process.configure(Setup::Listed, list.ensemble(&self.cx.options.spec)),
+            Operation::Configure(list) => process.configure(ServerSetup::Listed, list.ensemble(&self.cx.options.spec)),
             Operation::Standalone => {
                 let alone = MemberList { voters: Vec::from([server]), ..MemberList::default() };
-                process.configure(Setup::Standalone, alone.ensemble(&self.cx.options.spec));
+                process.configure(ServerSetup::Standalone, alone.ensemble(&self.cx.options.spec));
             }
             Operation::Reconfig(list) => {
                 let members = list.ensemble(&self.cx.options.spec);

@@ -5,7 +5,7 @@ use super::description::{Deployment, Location};
 use super::validation::DeploymentError;
 use crate::sim::World;
 use crate::sim::spec::{Fidelity, FirstVote, Hazards, Span, WorldSpec};
-use crate::sim::topology::{Distances, Node};
+use crate::sim::topology::{Distances, LinkEnd};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -56,9 +56,9 @@ impl Deployment {
     /// The latency between each two nodes, and the timeouts for connecting. A node is a server, or all clients of a
     /// site.
     fn distances(&self) -> Distances {
-        let servers = self.servers.iter().map(|server| (Node::Server(server.id), Location::Server(server.id)));
-        let sites = (0..).map(Node::Clients).zip(self.sites.iter().map(|site| Location::Site(site.name.clone())));
-        let nodes: Vec<(Node, Location)> = servers.chain(sites).collect();
+        let servers = self.servers.iter().map(|server| (LinkEnd::Server(server.id), Location::Server(server.id)));
+        let sites = (0..).map(LinkEnd::Clients).zip(self.sites.iter().map(|site| Location::Site(site.name.clone())));
+        let nodes: Vec<(LinkEnd, Location)> = servers.chain(sites).collect();
 
         let mut one_way = BTreeMap::new();
         for (from, here) in &nodes {

@@ -3,7 +3,7 @@
 use crate::sim::context::Context;
 use crate::sim::deployment::{Deployment, Location};
 use crate::sim::net::Net;
-use crate::sim::topology::Node;
+use crate::sim::topology::LinkEnd;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -42,12 +42,12 @@ impl Net {
 }
 
 /// The servers of the site with this index, or its clients if it has no servers.
-fn machines_in(deployment: &Deployment, index: usize) -> Vec<(Node, Location)> {
+fn machines_in(deployment: &Deployment, index: usize) -> Vec<(LinkEnd, Location)> {
     let Some(site) = deployment.sites.get(index) else { return Vec::new() };
     let mut machines: Vec<_> =
-        deployment.servers_in(&site.name).map(|id| (Node::Server(id), Location::Server(id))).collect();
+        deployment.servers_in(&site.name).map(|id| (LinkEnd::Server(id), Location::Server(id))).collect();
     if machines.is_empty() {
-        machines.push((Node::Clients(index), Location::Site(site.name.clone())));
+        machines.push((LinkEnd::Clients(index), Location::Site(site.name.clone())));
     }
     machines
 }

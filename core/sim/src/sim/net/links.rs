@@ -3,7 +3,7 @@
 use super::{ChannelId, Net, Payload};
 use crate::sim::command::fault::UnsteadyLink;
 use crate::sim::queue::Queue;
-use crate::sim::topology::Node;
+use crate::sim::topology::LinkEnd;
 use crate::sim::view::{LinkView, Place};
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -88,8 +88,8 @@ impl Net {
             .collect()
     }
 
-    pub fn cut_and_delay(&self, from: Node, to: Node) -> (bool, Duration) {
-        if let (Node::Server(from), Node::Server(to)) = (from, to) {
+    pub fn cut_and_delay(&self, from: LinkEnd, to: LinkEnd) -> (bool, Duration) {
+        if let (LinkEnd::Server(from), LinkEnd::Server(to)) = (from, to) {
             let link = self.links.get(&(from, to)).copied().unwrap_or_default();
             return (link.cut_since.is_some(), link.extra);
         }
@@ -99,7 +99,7 @@ impl Net {
     }
 
     /// The channels of open connections that lead from one end of a link to the other.
-    pub fn channels_on(&self, from: Node, to: Node) -> Vec<ChannelId> {
+    pub fn channels_on(&self, from: LinkEnd, to: LinkEnd) -> Vec<ChannelId> {
         self.channels_where(&|conn, towards| {
             let direction = conn.direction(towards);
             conn.up && self.topology.node(direction.from) == from && self.topology.node(direction.to) == to

@@ -11,7 +11,7 @@ mod resume;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use moment::Role;
+pub(crate) use moment::ReportedRole;
 pub use moment::{Assumption, Moment, MomentError};
 #[doc(inline)]
 pub use zebu_stream::Settings;

@@ -25,7 +25,7 @@ pub struct Moment {
     pub(crate) deployment: Deployment,
     pub(crate) assumptions: Vec<Assumption>,
     /// The role of each server that serves clients.
-    pub(crate) roles: Vec<Role>,
+    pub(crate) roles: Vec<ReportedRole>,
     pub(crate) paused: Vec<ServerId>,
     /// Cut links, by direction.
     pub(crate) cut: Vec<(ServerId, ServerId)>,
@@ -36,7 +36,7 @@ pub struct Moment {
 
 /// The role that a serving server has last reported. The reports of other servers may show that it is outdated.
 #[derive(Clone, Debug)]
-pub(crate) struct Role {
+pub(crate) struct ReportedRole {
     pub server: ServerId,
     /// The leader that it follows, or its own id if it leads.
     pub leader: ServerId,

@@ -9,7 +9,7 @@
 //!
 //! A `usize` in this file is the index of a server in `Servers::processes`, and not its id.
 
-use super::moment::{Moment, Role};
+use super::moment::{Moment, ReportedRole};
 use crate::sim::clients::Clients;
 use crate::sim::context::Context;
 use crate::sim::net::{ConnKind, Net, Payload};
@@ -23,7 +23,7 @@ use zebu_protocol::wire::peer::PeerMsg;
 use zebu_protocol::zab::resume::Resumption;
 
 /// A server that will resume a role: its index in `Servers::processes`, and the role.
-type ServingProcess<'a> = (usize, &'a Role);
+type ServingProcess<'a> = (usize, &'a ReportedRole);
 
 /// A connection from a learner to its leader's quorum port.
 struct QuorumConnection {
@@ -71,7 +71,7 @@ impl Servers {
 
     /// The server of `role`, if it can resume that role. `None` if the role is outdated, because the epochs on the
     /// server's disk differ from the role's epoch, or if the role's leader may not lead.
-    fn check_role<'a>(&self, cx: &Context, role: &'a Role) -> Option<ServingProcess<'a>> {
+    fn check_role<'a>(&self, cx: &Context, role: &'a ReportedRole) -> Option<ServingProcess<'a>> {
         let index = self.processes.index_of(role.server)?;
         let media = &self.processes[index].disk.media;
         let is_current = media.accepted == role.epoch && media.current == role.epoch;
@@ -237,7 +237,7 @@ impl Servers {
 }
 
 /// Whether both servers agree that the first one leads the second one.
-fn leads(leader: &Role, learner: &Role) -> bool {
+fn leads(leader: &ReportedRole, learner: &ReportedRole) -> bool {
     let is_its_leader = leader.server == learner.leader && leader.epoch == learner.epoch;
     let is_leading = leader.leader == leader.server;
     is_its_leader && is_leading && leader.learners.contains(&learner.server)

@@ -3,7 +3,7 @@
 
 use crate::sim::CommandError;
 use crate::sim::options::Options;
-use crate::sim::process::{Process, Processes, Setup};
+use crate::sim::process::{Process, Processes, ServerSetup};
 use crate::sim::view::Place;
 use alloc::format;
 use alloc::string::String;
@@ -88,11 +88,11 @@ impl Processes {
             config.ensemble = own.clone();
         }
 
-        config.standalone = process.setup == Setup::Standalone;
+        config.standalone = process.setup == ServerSetup::Standalone;
         match process.setup {
-            Setup::Listed if options.spec.reconfig => config.reconfig = Reconfig::Enabled { least: 1 },
-            Setup::Standalone if options.spec.reconfig => config.reconfig = Reconfig::Alone,
-            Setup::World | Setup::Listed | Setup::Standalone => {}
+            ServerSetup::Listed if options.spec.reconfig => config.reconfig = Reconfig::Enabled { least: 1 },
+            ServerSetup::Standalone if options.spec.reconfig => config.reconfig = Reconfig::Alone,
+            ServerSetup::World | ServerSetup::Listed | ServerSetup::Standalone => {}
         }
 
         if let Some(members) = &process.disk.media.members {

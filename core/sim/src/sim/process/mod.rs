@@ -99,7 +99,7 @@ pub(crate) struct Process {
     pub committed: Zxid,
     /// The configuration that it starts with, if it differs from the world's.
     pub own_config: Option<Ensemble>,
-    pub setup: Setup,
+    pub setup: ServerSetup,
     /// Whether it elects as Apache's server does, from its next start on.
     pub runs_apache: bool,
     /// That election, while the process runs. It takes the place of the server's own.
@@ -122,7 +122,7 @@ pub(crate) struct Process {
 
 /// How a server was configured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Setup {
+pub(crate) enum ServerSetup {
     /// By the options of the world.
     World,
     /// By an operator, with a member list and `standaloneEnabled=false`.
@@ -192,7 +192,7 @@ impl Process {
             read: None,
             committed: Zxid::ZERO,
             own_config: None,
-            setup: Setup::World,
+            setup: ServerSetup::World,
             runs_apache: false,
             apache_election: None,
             position_reports: Vec::new(),
@@ -221,7 +221,7 @@ impl Process {
     }
 
     /// Replaces its configuration files, including those that the server has written.
-    pub fn configure(&mut self, setup: Setup, members: Ensemble) {
+    pub fn configure(&mut self, setup: ServerSetup, members: Ensemble) {
         self.setup = setup;
         self.own_config = Some(members);
         self.disk.media.members = None;

@@ -1,6 +1,6 @@
 //! The list of all servers' processes, with lookups and with the questions that need neither network nor clients.
 
-use super::{Process, Setup};
+use super::{Process, ServerSetup};
 use crate::sim::command::{CommandError, MemberList};
 use alloc::vec::Vec;
 use core::ops::{Deref, DerefMut};
@@ -95,7 +95,7 @@ impl Processes {
     /// Whether `to` listens on the ports that the configuration of `from` gives for it. If `from` doesn't list `to`,
     /// then `to` has told its ports itself, so they are right.
     pub fn knows_ports(&self, from: ServerId, to: ServerId) -> bool {
-        if self.of(to).is_none_or(|process| process.setup == Setup::Standalone) {
+        if self.of(to).is_none_or(|process| process.setup == ServerSetup::Standalone) {
             return false;
         }
         match (self.member_known_to(from, to), self.member_known_to(to, to)) {

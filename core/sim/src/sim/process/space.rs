@@ -12,7 +12,7 @@ use serde::Serialize;
 use zebu_protocol::effect::{Record, Serving};
 use zebu_protocol::id::Zxid;
 use zebu_protocol::server::{Server, Unshared};
-use zebu_protocol::space::{DataSize, Disk, Measurement, Plan, Planner, Room, SnapshotAdvice};
+use zebu_protocol::space::{DataSize, Disk, Measurement, Planner, Room, SnapshotAdvice, SpacePlan};
 use zebu_protocol::time::Instant;
 
 /// The longest time between two measurements. `SHORT_INTERVAL` replaces it during a shortage.
@@ -203,7 +203,7 @@ impl Process {
         }
     }
 
-    fn act_on(&mut self, Plan { mut room, advice, .. }: Plan) -> Option<SpaceDuties> {
+    fn act_on(&mut self, SpacePlan { mut room, advice, .. }: SpacePlan) -> Option<SpaceDuties> {
         let is_writing = self.snapshots.iter().any(|snapshot| snapshot.to == Destination::Disk);
         let server = self.server.as_mut()?;
         let may_begin = !is_writing && server.service().serving().is_some_and(|serving| !serving.is_read_only());

@@ -12,7 +12,7 @@ use zebu_protocol::disk::snapshot::{Snapshot, SnapshotWriter};
 use zebu_protocol::disk::survey::{Survey, survey};
 use zebu_protocol::disk::txn_log::{self, LogEnd, LogScanner};
 use zebu_protocol::id::Zxid;
-use zebu_protocol::recovery::verdict::{History, Readable};
+use zebu_protocol::recovery::verdict::{ReadHistory, Readable};
 use zebu_protocol::tree::replay::Replay;
 use zebu_protocol::wire::txn::Txn;
 
@@ -22,7 +22,7 @@ impl ServerDriver<'_> {
     ///
     /// # Errors
     /// Damage was not detected, or there is damage that no fault has caused.
-    pub(super) fn read_history(&mut self) -> Result<History, String> {
+    pub(super) fn read_history(&mut self) -> Result<ReadHistory, String> {
         let newest = self.process().disk.media.base();
         let has_start = self.fall_back_if_damaged()?;
 
@@ -35,8 +35,8 @@ impl ServerDriver<'_> {
 
         let has_damage = !has_start || disk.has_corruption() || disk.torn.is_some();
         match readable {
-            Some(history) if !has_damage => Ok(History::Readable(history)),
-            Some(_) | None => find_end(disk, newest).map(History::Unreadable),
+            Some(history) if !has_damage => Ok(ReadHistory::Readable(history)),
+            Some(_) | None => find_end(disk, newest).map(ReadHistory::Unreadable),
         }
     }
 

@@ -1,13 +1,13 @@
 //! Describes a simulated disk as a real server's survey would, and carries out the core's verdict on it.
 
 use crate::sim::disk::Media;
-use crate::sim::process::{Process, Setup};
+use crate::sim::process::{Process, ServerSetup};
 use crate::sim::servers::ServerDriver;
 use alloc::string::String;
 use zebu_protocol::config::Config;
 use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::Zxid;
-use zebu_protocol::recovery::manifest::{Manifest, RecordedEpoch, State};
+use zebu_protocol::recovery::manifest::{FilesState, Manifest, RecordedEpoch};
 use zebu_protocol::recovery::verdict::{
     Company, EmptyStart, EpochFile, Epochs, Findings, Folder, Load, Records, Starter, Verdict, judge,
 };
@@ -80,7 +80,7 @@ impl ServerDriver<'_> {
 }
 
 fn company(process: &Process, config: &Config) -> Company {
-    if process.setup == Setup::Standalone {
+    if process.setup == ServerSetup::Standalone {
         Company::Standalone
     } else if config.ensemble.voters().any(|voter| voter != process.id) {
         Company::OtherVoters
@@ -110,12 +110,12 @@ fn records(process: &Process, newest_snapshot: Zxid) -> Records {
     }
 }
 
-fn state(media: &Media) -> State {
+fn state(media: &Media) -> FilesState {
     if !media.lost_data {
-        State::Normal
+        FilesState::Normal
     } else if media.manifest.as_ref().is_some_and(|manifest| manifest.is_copying) {
-        State::Copying(String::new())
+        FilesState::Copying(String::new())
     } else {
-        State::Repairing(String::new())
+        FilesState::Repairing(String::new())
     }
 }

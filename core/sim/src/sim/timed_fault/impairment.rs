@@ -8,7 +8,7 @@ use crate::sim::cluster::Cluster;
 use crate::sim::command::fault::Fault;
 use crate::sim::command::{ClientId, Command, DiskDamage};
 use crate::sim::deployment::Location;
-use crate::sim::topology::Node;
+use crate::sim::topology::LinkEnd;
 use crate::sim::view::Place;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -19,8 +19,8 @@ use zebu_protocol::id::ServerId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Impairment {
     NoPower(ServerId),
-    Cut(Node, Node),
-    Delay(Node, Node),
+    Cut(LinkEnd, LinkEnd),
+    Delay(LinkEnd, LinkEnd),
     Loss(ServerId, ServerId),
     DiskDelay(ServerId),
     DiskFull(ServerId),
@@ -40,7 +40,7 @@ pub(super) fn impairments_of(cluster: &Cluster, failure: &FailureSpec) -> Vec<Im
         FailureSpec::Crash(of) => servers(of, Impairment::Down),
         FailureSpec::PowerOff(of) => {
             let mut of_clients = links_into(cluster, of);
-            of_clients.retain(|(_, to)| matches!(to, Node::Clients(_)));
+            of_clients.retain(|(_, to)| matches!(to, LinkEnd::Clients(_)));
             [servers(of, Impairment::NoPower), servers(of, Impairment::Down), cuts(of_clients)].concat()
         }
         FailureSpec::FullDisk(of) => servers(of, Impairment::DiskFull),
@@ -95,25 +95,25 @@ fn servers_at(cluster: &Cluster, location: &Location) -> Vec<ServerId> {
 }
 
 /// The ends of links at a location: its servers, and for a site also its clients. Empty if there is no such location.
-pub(super) fn nodes_at(cluster: &Cluster, location: &Location) -> Vec<Node> {
-    let mut nodes: Vec<Node> = servers_at(cluster, location).into_iter().map(Node::Server).collect();
+pub(super) fn nodes_at(cluster: &Cluster, location: &Location) -> Vec<LinkEnd> {
+    let mut nodes: Vec<LinkEnd> = servers_at(cluster, location).into_iter().map(LinkEnd::Server).collect();
     if let Location::Site(name) = location
         && let Some(site) = cluster.cx.options.deployment().and_then(|deployment| deployment.site_index(name))
     {
-        nodes.push(Node::Clients(site));
+        nodes.push(LinkEnd::Clients(site));
     }
     nodes
 }
 
-fn links_into(cluster: &Cluster, location: &Location) -> Vec<(Node, Node)> {
+fn links_into(cluster: &Cluster, location: &Location) -> Vec<(LinkEnd, LinkEnd)> {
     let inside = nodes_at(cluster, location);
     let sites = cluster.cx.options.deployment().map_or(1, |deployment| deployment.sites.len());
-    let all = cluster.servers.processes.ids().map(Node::Server).chain((0..sites).map(Node::Clients));
-    let outside: Vec<Node> = all.filter(|node| !inside.contains(node)).collect();
+    let all = cluster.servers.processes.ids().map(LinkEnd::Server).chain((0..sites).map(LinkEnd::Clients));
+    let outside: Vec<LinkEnd> = all.filter(|node| !inside.contains(node)).collect();
     links(&outside, &inside)
 }
 
-pub(super) fn links_between(cluster: &Cluster, [a, b]: &[Location; 2]) -> Vec<(Node, Node)> {
+pub(super) fn links_between(cluster: &Cluster, [a, b]: &[Location; 2]) -> Vec<(LinkEnd, LinkEnd)> {
     links(&nodes_at(cluster, a), &nodes_at(cluster, b))
 }
 
@@ -130,8 +130,8 @@ pub(super) fn is_impaired(cluster: &Cluster, impairment: Impairment) -> bool {
         Impairment::Paused(id) => cluster.is_paused(Place::Server(id)),
         Impairment::ClientPaused(id) => cluster.is_paused(Place::Client(id)),
         Impairment::DiskDelay(id) => process(id).is_some_and(|p| !p.disk.extra.is_zero()),
-        Impairment::Cut(Node::Server(from), Node::Server(to)) => link(from, to).cut_since.is_some(),
-        Impairment::Delay(Node::Server(from), Node::Server(to)) => !link(from, to).extra.is_zero(),
+        Impairment::Cut(LinkEnd::Server(from), LinkEnd::Server(to)) => link(from, to).cut_since.is_some(),
+        Impairment::Delay(LinkEnd::Server(from), LinkEnd::Server(to)) => !link(from, to).extra.is_zero(),
         Impairment::Cut(from, to) => cluster.net.topology.client_cuts.contains(&(from, to)),
         Impairment::Delay(from, to) => cluster.net.topology.client_delays.contains_key(&(from, to)),
     }
@@ -157,12 +157,12 @@ pub(super) fn impair(cluster: &mut Cluster, impairment: Impairment, size: u32, b
         Impairment::Paused(server) => cluster.command_if_needed(&Command::Pause { server }),
         Impairment::ClientPaused(client) => cluster.command_if_needed(&Command::PauseClient { client }),
         Impairment::DiskDelay(server) => cluster.command_if_needed(&Command::DiskDelay { server, millis: size }),
-        Impairment::Cut(Node::Server(from), Node::Server(to)) => {
+        Impairment::Cut(LinkEnd::Server(from), LinkEnd::Server(to)) => {
             if !is_impaired(cluster, impairment) {
                 cluster.command_if_needed(&Command::Cut { from, to, both });
             }
         }
-        Impairment::Delay(Node::Server(from), Node::Server(to)) => {
+        Impairment::Delay(LinkEnd::Server(from), LinkEnd::Server(to)) => {
             cluster.command_if_needed(&Command::Delay { from, to, millis: size });
         }
         Impairment::Cut(from, to) => {
@@ -190,10 +190,10 @@ pub(super) fn end_impairment(cluster: &mut Cluster, impairment: Impairment, both
         }
         Impairment::Paused(server) => cluster.command_if_needed(&Command::Resume { server }),
         Impairment::ClientPaused(client) => cluster.command_if_needed(&Command::ResumeClient { client }),
-        Impairment::DiskDelay(_) | Impairment::Loss(..) | Impairment::Delay(Node::Server(_), Node::Server(_)) => {
+        Impairment::DiskDelay(_) | Impairment::Loss(..) | Impairment::Delay(LinkEnd::Server(_), LinkEnd::Server(_)) => {
             impair(cluster, impairment, 0, false);
         }
-        Impairment::Cut(Node::Server(from), Node::Server(to)) => {
+        Impairment::Cut(LinkEnd::Server(from), LinkEnd::Server(to)) => {
             cluster.command_if_needed(&Command::Heal { from, to, both })
         }
         Impairment::Cut(from, to) => {
@@ -212,7 +212,7 @@ pub(super) fn end_impairment(cluster: &mut Cluster, impairment: Impairment, both
 pub(super) fn reset_link(cluster: &mut Cluster, between: &[Location; 2]) {
     for link in links_between(cluster, between) {
         match link {
-            (Node::Server(a), Node::Server(b)) => cluster.command_if_needed(&Command::Reset { a, b }),
+            (LinkEnd::Server(a), LinkEnd::Server(b)) => cluster.command_if_needed(&Command::Reset { a, b }),
             (a, b) => {
                 for channel in cluster.net.channels_on(a, b) {
                     cluster.reset(channel.conn);
@@ -231,25 +231,25 @@ impl Impairment {
     /// Whether it is on a link between clients and a server.
     pub fn is_on_client_link(self) -> bool {
         let (Impairment::Cut(from, to) | Impairment::Delay(from, to)) = self else { return false };
-        !matches!((from, to), (Node::Server(_), Node::Server(_)))
+        !matches!((from, to), (LinkEnd::Server(_), LinkEnd::Server(_)))
     }
 }
 
 /// All links from a node in `from` to another one in `to`. Clients have no links to each other.
-fn links(from: &[Node], to: &[Node]) -> Vec<(Node, Node)> {
+fn links(from: &[LinkEnd], to: &[LinkEnd]) -> Vec<(LinkEnd, LinkEnd)> {
     let pairs = from.iter().flat_map(|a| to.iter().map(move |b| (*a, *b)));
-    pairs.filter(|(a, b)| a != b && !matches!((a, b), (Node::Clients(_), Node::Clients(_)))).collect()
+    pairs.filter(|(a, b)| a != b && !matches!((a, b), (LinkEnd::Clients(_), LinkEnd::Clients(_)))).collect()
 }
 
-fn both_ways(links: Vec<(Node, Node)>, make: fn(Node, Node) -> Impairment) -> Vec<Impairment> {
+fn both_ways(links: Vec<(LinkEnd, LinkEnd)>, make: fn(LinkEnd, LinkEnd) -> Impairment) -> Vec<Impairment> {
     links.into_iter().flat_map(|(a, b)| [make(a, b), make(b, a)]).collect()
 }
 
 /// Only links between servers can lose packets.
-fn losses(links: &[(Node, Node)]) -> Vec<Impairment> {
+fn losses(links: &[(LinkEnd, LinkEnd)]) -> Vec<Impairment> {
     let mut losses = Vec::new();
     for link in links {
-        if let (Node::Server(a), Node::Server(b)) = *link {
+        if let (LinkEnd::Server(a), LinkEnd::Server(b)) = *link {
             losses.extend([Impairment::Loss(a, b), Impairment::Loss(b, a)]);
         }
     }

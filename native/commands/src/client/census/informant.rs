@@ -1,6 +1,6 @@
 //! One server, and the ways to ask it about its clients.
 
-use super::reports::{Conn, Report, Watches};
+use super::reports::{Conn, Watches, WordReport};
 use super::reused::Reused;
 use crate::client::admin::{AdminError, ClientPortAdmin};
 use crate::client::contact::Contact;
@@ -50,7 +50,7 @@ struct Memory {
     connection_limit: Reused<Option<u64>>,
     watch_count: Reused<Watches>,
     watches_by_session: Reused<HashMap<SessionId, u64>>,
-    watches_by_path: Reused<Report>,
+    watches_by_path: Reused<WordReport>,
     /// The packets of each session at some recent times.
     packets: Mutex<VecDeque<(Instant, HashMap<SessionId, u64>)>>,
     /// When its AdminServer has last shown that it lacks the commands.
@@ -177,7 +177,7 @@ impl Informant {
     /// # Errors
     /// The word is disabled, or there is no valid answer in time. The same holds for the other lists.
     pub async fn connections(&self) -> Known<Arc<Connections>> {
-        let ask = async { Ok(self.count_packets(self.read("cons", Report::connections).await?)) };
+        let ask = async { Ok(self.count_packets(self.read("cons", WordReport::connections).await?)) };
         self.memory.connections.get(ask).await
     }
 
@@ -204,19 +204,19 @@ impl Informant {
 
     /// All ephemeral znodes of the ensemble with their owners, by `dump`. It may heed no ACL.
     pub async fn ephemerals(&self) -> Known<Arc<Vec<(SessionId, String)>>> {
-        self.memory.ephemerals.get(self.read("dump", Report::ephemerals)).await
+        self.memory.ephemerals.get(self.read("dump", WordReport::ephemerals)).await
     }
 
     /// `maxClientCnxns`, by `conf`.
     pub(super) async fn connection_limit(&self) -> Known<Option<u64>> {
-        Ok(*self.memory.connection_limit.get(self.read("conf", Report::connection_limit)).await?)
+        Ok(*self.memory.connection_limit.get(self.read("conf", WordReport::connection_limit)).await?)
     }
 
     /// The number of its watches, by `mntr` or `wchs`.
     pub(super) async fn watch_count(&self) -> Known<Watches> {
         let ask = async {
-            match self.read("mntr", Report::all_watches).await {
-                Err(Unknown::Disabled(_)) => self.read("wchs", Report::data_watches).await,
+            match self.read("mntr", WordReport::all_watches).await {
+                Err(Unknown::Disabled(_)) => self.read("wchs", WordReport::data_watches).await,
                 answer => answer,
             }
         };
@@ -226,7 +226,7 @@ impl Informant {
     /// How many watches on data each session has, by `wchc`.
     pub(super) async fn watches_by_session(&self) -> Known<Arc<HashMap<SessionId, u64>>> {
         self.check_watch_count().await?;
-        self.memory.watches_by_session.get(self.read("wchc", Report::watches_by_session)).await
+        self.memory.watches_by_session.get(self.read("wchc", WordReport::watches_by_session)).await
     }
 
     /// The sessions that watch the data of a path, by `wchp`.
@@ -244,15 +244,15 @@ impl Informant {
         if count > MAX_LISTED_WATCHES { Err(Unknown::TooManyWatches(count)) } else { Ok(()) }
     }
 
-    async fn read<T>(&self, word: &str, parse: fn(&Report) -> Option<T>) -> Known<T> {
+    async fn read<T>(&self, word: &str, parse: fn(&WordReport) -> Option<T>) -> Known<T> {
         parse(&self.report(word).await?).ok_or_else(|| unreadable(word))
     }
 
     /// Asks for a four-letter word at its AdminServer, or else at its client port.
-    async fn report(&self, word: &str) -> Known<Report> {
+    async fn report(&self, word: &str) -> Known<WordReport> {
         let refusal = match &self.contact.admin {
             Some(admin) => match admin.ask(word, PATIENCE).await {
-                Ok(json) => return Ok(Report::Json(json)),
+                Ok(json) => return Ok(WordReport::Json(json)),
                 Err(error) => failure(error),
             },
             None => Unknown::NoAddress,
@@ -263,7 +263,7 @@ impl Informant {
         match text.map_err(|_| failure(AdminError::Timeout))?.map_err(|error| Unknown::Failed(error.to_string()))? {
             text if text.starts_with(&format!("{word} is not executed")) => Err(Unknown::Disabled(word.into())),
             text if text.starts_with("This ZooKeeper instance is not") => Err(Unknown::NotServing),
-            text => Ok(Report::Text(text)),
+            text => Ok(WordReport::Text(text)),
         }
     }
 }

@@ -18,5 +18,5 @@ mod words;
 
 pub use informant::{Census, Informant};
 pub use reused::Reused;
-pub use survey::{Question, find_session, subtrees, testimonies};
+pub use survey::{CensusQuestion, find_session, subtrees, testimonies};
 pub use walk::request;

@@ -7,7 +7,7 @@ use zebu_live::client::{Client, Connection};
 use zebu_protocol::id::{ServerId, SessionId};
 
 /// The answer to a word, from an AdminServer or from a client port. Its methods return `None` if it has another form.
-pub(super) enum Report {
+pub(super) enum WordReport {
     Json(Value),
     Text(String),
 }
@@ -50,14 +50,14 @@ pub(super) struct Watches {
     pub has_all_kinds: bool,
 }
 
-impl Report {
+impl WordReport {
     /// Of `cons`.
     pub(super) fn connections(&self) -> Option<Vec<Conn>> {
         let mut all: Vec<Conn> = match self {
             // It has at least the connection that asked.
-            Report::Text(text) if !text.contains("](") => return None,
-            Report::Text(text) => text.lines().filter_map(conn_of_line).collect(),
-            Report::Json(json) => {
+            WordReport::Text(text) if !text.contains("](") => return None,
+            WordReport::Text(text) => text.lines().filter_map(conn_of_line).collect(),
+            WordReport::Json(json) => {
                 let secure = json["secure_connections"].as_array().into_iter().flatten();
                 json["connections"].as_array()?.iter().chain(secure).filter_map(conn_of_json).collect()
             }
@@ -69,11 +69,11 @@ impl Report {
     /// Of `dump`.
     pub(super) fn ephemerals(&self) -> Option<Vec<(SessionId, String)>> {
         let paths = match self {
-            Report::Text(text) => {
+            WordReport::Text(text) => {
                 let (list, _) = text.split_once("\nSessions with Ephemerals")?.1.split_once("\nConnections dump")?;
                 paths_of_lines(list.lines().skip(1))?
             }
-            Report::Json(json) => paths_of_json(&json["session_id_to_ephemeral_paths"])?,
+            WordReport::Json(json) => paths_of_json(&json["session_id_to_ephemeral_paths"])?,
         };
         Some(paths.into_iter().map(|(owner, path)| (owner, path.into())).collect())
     }
@@ -100,8 +100,8 @@ impl Report {
     /// Of `wchc`.
     pub(super) fn watches_by_session(&self) -> Option<HashMap<SessionId, u64>> {
         let paths = match self {
-            Report::Text(text) => paths_of_lines(text.lines())?,
-            Report::Json(json) => paths_of_json(&json["session_id_to_watched_paths"])?,
+            WordReport::Text(text) => paths_of_lines(text.lines())?,
+            WordReport::Json(json) => paths_of_json(&json["session_id_to_watched_paths"])?,
         };
         Some(count_by_session(paths.into_iter().map(|(session, _)| session)))
     }
@@ -109,11 +109,11 @@ impl Report {
     /// Of `wchp`.
     pub(super) fn watchers(&self, path: &str) -> Option<Vec<SessionId>> {
         match self {
-            Report::Text(text) => {
+            WordReport::Text(text) => {
                 let below = text.lines().skip_while(|line| *line != path).skip(1);
                 below.map_while(|line| line.strip_prefix('\t')).map(session).collect()
             }
-            Report::Json(json) => {
+            WordReport::Json(json) => {
                 let ids = json["path_to_session_ids"].as_object()?.get(path).and_then(Value::as_array);
                 ids.into_iter().flatten().map(|id| id.as_i64().map(SessionId)).collect()
             }
@@ -122,8 +122,10 @@ impl Report {
 
     fn number(&self, start_of_line: &str, field: &str) -> Option<i64> {
         match self {
-            Report::Text(text) => text.lines().find_map(|line| line.strip_prefix(start_of_line))?.trim().parse().ok(),
-            Report::Json(json) => json[field].as_i64(),
+            WordReport::Text(text) => {
+                text.lines().find_map(|line| line.strip_prefix(start_of_line))?.trim().parse().ok()
+            }
+            WordReport::Json(json) => json[field].as_i64(),
         }
     }
 }
@@ -202,8 +204,8 @@ mod tests {
 
     const HIGH: SessionId = SessionId(0xc800_0000_0000_0001_u64.cast_signed());
 
-    fn both(text: &str, json: Value) -> [Report; 2] {
-        [Report::Text(text.into()), Report::Json(json)]
+    fn both(text: &str, json: Value) -> [WordReport; 2] {
+        [WordReport::Text(text.into()), WordReport::Json(json)]
     }
 
     #[test]
@@ -221,7 +223,7 @@ mod tests {
             ];
             assert_eq!(report.connections(), Some(expected));
         }
-        assert_eq!(Report::Text(String::new()).connections(), None);
+        assert_eq!(WordReport::Text(String::new()).connections(), None);
     }
 
     #[test]
@@ -230,7 +232,7 @@ mod tests {
         for report in both(text, json!({ "session_id_to_ephemeral_paths": { HIGH.0.to_string(): ["/a b", "/c"] } })) {
             assert_eq!(report.ephemerals(), Some(vec![(HIGH, "/a b".into()), (HIGH, "/c".into())]));
         }
-        assert_eq!(Report::Text(text[..text.len() - 20].into()).ephemerals(), None);
+        assert_eq!(WordReport::Text(text[..text.len() - 20].into()).ephemerals(), None);
     }
 
     #[test]

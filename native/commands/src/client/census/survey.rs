@@ -14,7 +14,7 @@ use zebu_protocol::tree::path;
 
 /// What to ask about the clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Question {
+pub enum CensusQuestion {
     Hosts,
     /// The same, but the servers begin to count requests anew.
     HostsFromNow,
@@ -24,26 +24,26 @@ pub enum Question {
 }
 
 /// The reply of one server.
-enum Reply {
+enum CensusReply {
     Hosts(Hosts),
     Words(Words),
 }
 
 /// The answer of each server.
-pub async fn testimonies(informants: &[Informant], question: Question) -> Testimonies {
+pub async fn testimonies(informants: &[Informant], question: CensusQuestion) -> Testimonies {
     let replies = together(informants.iter().cloned().map(|informant| ask(informant, question))).await;
-    let replies: Vec<(&Informant, Known<Reply>)> = informants.iter().zip(replies).collect();
+    let replies: Vec<(&Informant, Known<CensusReply>)> = informants.iter().zip(replies).collect();
 
-    let by_words = replies.iter().filter(|(_, reply)| matches!(reply, Ok(Reply::Words(_))));
+    let by_words = replies.iter().filter(|(_, reply)| matches!(reply, Ok(CensusReply::Words(_))));
     let by_words: Vec<&Informant> = by_words.map(|(informant, _)| *informant).collect();
     let ephemerals = words::ephemerals(&by_words).await;
-    let sought = if let Question::Session(id) = question { Some(id) } else { None };
+    let sought = if let CensusQuestion::Session(id) = question { Some(id) } else { None };
 
     let mut all = Testimonies::default();
     for (informant, reply) in replies {
         let testimony = match reply {
-            Ok(Reply::Hosts(hosts)) => Ok(Testimony { hosts, lacks: Vec::new() }),
-            Ok(Reply::Words(words)) => Ok(words.testimony(&ephemerals, sought)),
+            Ok(CensusReply::Hosts(hosts)) => Ok(Testimony { hosts, lacks: Vec::new() }),
+            Ok(CensusReply::Words(words)) => Ok(words.testimony(&ephemerals, sought)),
             Err(why) => Err(why),
         };
         all.0.push((informant.id, testimony));
@@ -51,18 +51,18 @@ pub async fn testimonies(informants: &[Informant], question: Question) -> Testim
     all
 }
 
-async fn ask(informant: Informant, question: Question) -> Known<Reply> {
+async fn ask(informant: Informant, question: CensusQuestion) -> Known<CensusReply> {
     let command = match question {
-        Question::Hosts | Question::Refusals => "hosts".into(),
-        Question::HostsFromNow => "hosts?count=anew".into(),
-        Question::Session(id) => format!("hosts?session={}", id.0),
+        CensusQuestion::Hosts | CensusQuestion::Refusals => "hosts".into(),
+        CensusQuestion::HostsFromNow => "hosts?count=anew".into(),
+        CensusQuestion::Session(id) => format!("hosts?session={}", id.0),
     };
 
     let program = informant.program().await?;
     match informant.command(program, &command).await {
-        Ok(hosts) => Ok(Reply::Hosts(hosts)),
-        Err(why) if question == Question::Refusals || program == Program::Nothing => Err(why),
-        Err(why) => Words::ask(&informant, why).await.map(Reply::Words),
+        Ok(hosts) => Ok(CensusReply::Hosts(hosts)),
+        Err(why) if question == CensusQuestion::Refusals || program == Program::Nothing => Err(why),
+        Err(why) => Words::ask(&informant, why).await.map(CensusReply::Words),
     }
 }
 
@@ -70,7 +70,7 @@ async fn ask(informant: Informant, question: Question) -> Known<Reply> {
 pub async fn find_session(informants: &[Informant], ids: &[SessionId]) -> Testimonies {
     let mut all = Testimonies::default();
     for id in ids {
-        all = testimonies(informants, Question::Session(*id)).await;
+        all = testimonies(informants, CensusQuestion::Session(*id)).await;
         if all.session().is_some() {
             break;
         }

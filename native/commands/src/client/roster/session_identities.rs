@@ -1,6 +1,6 @@
 //! Remembers who the servers are that only tell it in a session. A session is a write, and the lab asks every second.
 
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::identity::Identity;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -19,14 +19,14 @@ type Told = (Instant, Option<Identity>);
 
 impl SessionIdentities {
     /// Who answers at this address. `None` if it doesn't tell.
-    pub(super) async fn ask(&self, address: &HostPort, login: &Options, limit: Duration) -> Option<Identity> {
+    pub(super) async fn ask(&self, address: &HostPort, login: &ClientOptions, limit: Duration) -> Option<Identity> {
         if let Some((at, identity)) = self.0.lock().get(address)
             && at.elapsed() < MAX_AGE
         {
             return identity.clone();
         }
 
-        let options = Options { to: Options::to(address, None).to, ..login.clone() };
+        let options = ClientOptions { to: ClientOptions::to(address, None).to, ..login.clone() };
         // The status already says why a server doesn't answer.
         let identity = Identity::at_client_port(address, options, limit).await.ok();
         self.0.lock().insert(address.clone(), (Instant::now(), identity.clone()));

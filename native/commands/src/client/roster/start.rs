@@ -1,7 +1,7 @@
 //! Where a search for the members begins.
 
 use super::session_identities::SessionIdentities;
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::contact::Contact;
 use crate::client::route::Route;
 use std::collections::BTreeMap;
@@ -21,8 +21,8 @@ pub struct Start {
     /// The ids of given servers by their `zoo.cfg`.
     pub own: BTreeMap<HostPort, ServerId>,
     /// For sessions at the given servers, and at all others.
-    pub login: Options,
-    pub login_elsewhere: Options,
+    pub login: ClientOptions,
+    pub login_elsewhere: ClientOptions,
     pub identities: SessionIdentities,
 }
 

@@ -1,7 +1,7 @@
 //! A *visit*: asks the server at one address for its status, who it is, and what it knows about the others.
 
 use super::session_identities::SessionIdentities;
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::contact::{Contact, Counters};
 use crate::client::identity::{self, Identity};
 use crate::client::server_status::{Role, ServerStatus, StatusError};
@@ -105,7 +105,7 @@ impl Visit {
 
     /// Tries the slower ways if the server has not told who it is, or has hidden the hosts: its AdminServer, a session and
     /// a checkup.
-    pub async fn insist(&mut self, options: &Options, earlier: &SessionIdentities, limit: Duration) {
+    pub async fn insist(&mut self, options: &ClientOptions, earlier: &SessionIdentities, limit: Duration) {
         if !self.answers_words() {
             return earlier.forget(&self.address);
         }

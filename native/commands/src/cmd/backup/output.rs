@@ -11,7 +11,7 @@ use std::thread;
 use zebu_protocol::disk::names;
 use zebu_server::platform::file::{self, SyncExt as _};
 use zebu_server::store::backup::BackupFacts;
-use zebu_server::store::snapshots::{Parts, Unusable};
+use zebu_server::store::snapshots::{SnapshotParts, Unusable};
 use zebu_server::support::files::{self, FileError};
 use zebu_server::support::{entropy, user_file};
 
@@ -44,8 +44,8 @@ pub fn is_stdout(path: &Path) -> bool {
     user_file::is_dash(path) || (path.is_symlink() && leads_there)
 }
 
-/// Where a backup goes. Call [`Output::finish`] or [`Output::discard`] at the end.
-pub struct Output {
+/// Where a backup goes. Call [`BackupOutput::finish`] or [`BackupOutput::discard`] at the end.
+pub struct BackupOutput {
     path: PathBuf,
     file: File,
     /// The name of the file until it is complete. `None` for a stream.
@@ -55,9 +55,9 @@ pub struct Output {
     is_begun: bool,
 }
 
-impl Output {
+impl BackupOutput {
     /// Opens a new file, a pipe or standard output.
-    pub fn open(path: &Path, may_overwrite: bool) -> Result<Output, OutputError> {
+    pub fn open(path: &Path, may_overwrite: bool) -> Result<BackupOutput, OutputError> {
         let (file, partial) = if is_stdout(path) {
             (file::duplicate(&io::stdout()).map_err(FileError::new("can't open", path))?, None)
         } else if path.metadata().is_ok_and(|found| file::is_pipe(&found)) {
@@ -70,7 +70,7 @@ impl Output {
         if file.is_terminal() {
             return Err(OutputError::Terminal);
         }
-        Ok(Output { path: path.into(), file, partial, held: Vec::new(), is_begun: false })
+        Ok(BackupOutput { path: path.into(), file, partial, held: Vec::new(), is_begun: false })
     }
 
     /// Takes the backup that `fill` writes, and verifies it. Returns what it contains, and the result of `fill`.
@@ -80,7 +80,7 @@ impl Output {
     ) -> Result<(BackupFacts, T), E> {
         let (bytes, to_checker) = io::pipe().map_err(OutputError::Checker)?;
         let name = self.path.clone();
-        let check = move || BackupFacts::gather(Parts::of_stream(bytes, &name)?);
+        let check = move || BackupFacts::gather(SnapshotParts::of_stream(bytes, &name)?);
         let checker = thread::Builder::new().spawn(check).map_err(OutputError::Checker)?;
 
         let mut both = Both { output: self, to_checker, has_checker_ended: false };
@@ -163,7 +163,7 @@ fn is_among_data_files(file: &Path) -> bool {
 
 /// Writes to the output, and to the thread that verifies it.
 struct Both<'a> {
-    output: &'a mut Output,
+    output: &'a mut BackupOutput,
     to_checker: PipeWriter,
     has_checker_ended: bool,
 }

@@ -4,7 +4,7 @@ use super::directory::{self, DirectoryError};
 use super::later_logs::LaterLogs;
 use super::outcome::{self, Deed, WrittenFile};
 use super::output::create_private;
-use super::running::{Running, RunningError};
+use super::running::{RunningRestore, RunningRestoreError};
 use crate::client::access::AccessFlags;
 use crate::client::admin_route::{AdminRoute, AdminUrl};
 use crate::client::route::Target;
@@ -33,7 +33,7 @@ const COMMAND: &str = "zebu restore";
 /// Arguments of `zebu restore`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP, mut_group("AccessFlags", |group| group.conflicts_with("config")))]
-pub struct Args {
+pub struct RestoreArgs {
     /// The backup: a file written by `zebu backup`, a snapshot of Zebu or Apache ZooKeeper, a data directory
     /// with its logs, or the zoo.cfg that names them. - is standard input.
     #[arg(value_name = "FILE|-")]
@@ -108,19 +108,19 @@ enum RestoreError {
 }
 
 /// Runs the command.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &RestoreArgs) -> ExitCode {
     match &args.config {
         Some(config) => outcome::print("restore", restore(args, config), args.json),
         None => outcome::print("restore", restore_running(args), args.json),
     }
 }
 
-fn restore_running(args: &Args) -> Result<WrittenFile, RunningError> {
+fn restore_running(args: &RestoreArgs) -> Result<WrittenFile, RunningRestoreError> {
     let routes = AdminRoute::find(&args.server, &args.access)?;
-    Running { file: &args.file, replace: args.replace, is_dry_run: args.dry_run }.restore(&routes)
+    RunningRestore { file: &args.file, replace: args.replace, is_dry_run: args.dry_run }.restore(&routes)
 }
 
-fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
+fn restore(args: &RestoreArgs, config: &Path) -> Result<WrittenFile, RestoreError> {
     location::require_access(config).map_err(DirectoryError::from)?;
     let cfg = read_config(args, config)?;
     // A new machine may have no directory yet. But a relative one is more likely somewhere else.
@@ -131,7 +131,7 @@ fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
     // Temporary files go to the disk that gets the data.
     let temp_dir = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
     let open = if location::is_location(&args.file) { open_directory } else { open_file };
-    let Source { backup: opened, written: source, later_logs } = open(args, temp_dir)?;
+    let RestoreSource { backup: opened, written: source, later_logs } = open(args, temp_dir)?;
     let backup = &source.backup;
     let zxid = if cfg.standalone { backup.zxid } else { member_zxid(backup) };
     let tree = opened.load(zxid).map_err(invalid)?;
@@ -177,7 +177,7 @@ fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
     Ok(written)
 }
 
-fn read_config(args: &Args, config: &Path) -> Result<ZooCfg, RestoreError> {
+fn read_config(args: &RestoreArgs, config: &Path) -> Result<ZooCfg, RestoreError> {
     match ZooCfg::review(config, &args.java).and_then(|review| review.result) {
         Ok(cfg) => Ok(cfg),
         // The advice for a broken configuration would ruin the backup.
@@ -214,14 +214,14 @@ fn accepted_epoch(backup: &BackupFacts, cfg: &ZooCfg, plan: &Replacement) -> Epo
 }
 
 /// The command that finishes this restore if it is interrupted.
-fn command_line(args: &Args, config: &Path) -> String {
+fn command_line(args: &RestoreArgs, config: &Path) -> String {
     let word = |path| ConfigWord(Some(path));
     let logs = args.log_dir.as_deref().map_or_default(|dir| format!(" --log-dir {}", word(dir)));
     format!("{COMMAND} --replace {} {}{logs}", word(&args.file), word(config))
 }
 
 /// What is restored.
-struct Source {
+struct RestoreSource {
     backup: Backup,
     /// What the operator is told about it.
     written: WrittenFile,
@@ -233,7 +233,7 @@ fn open_backup(path: &Path, temp_dir: &Path) -> Result<Backup, Unusable> {
 }
 
 /// Makes a backup of a data directory, in a temporary file.
-fn open_directory(args: &Args, temp_dir: &Path) -> Result<Source, RestoreError> {
+fn open_directory(args: &RestoreArgs, temp_dir: &Path) -> Result<RestoreSource, RestoreError> {
     let state = directory::rebuild(&directory::find(&args.file, args.log_dir.as_deref())?, Until::End, false)?;
     let file = temp_dir.join(format!("restore.{:x}.tmp", entropy::seed()));
     let written =
@@ -243,10 +243,10 @@ fn open_directory(args: &Args, temp_dir: &Path) -> Result<Source, RestoreError> 
     files::remove(&file)?;
 
     let backup = opened?.map_err(DirectoryError::Invalid)?;
-    Ok(Source { written: directory::confirm(state, file, backup.facts.clone())?, backup, later_logs: None })
+    Ok(RestoreSource { written: directory::confirm(state, file, backup.facts.clone())?, backup, later_logs: None })
 }
 
-fn open_file(args: &Args, temp_dir: &Path) -> Result<Source, RestoreError> {
+fn open_file(args: &RestoreArgs, temp_dir: &Path) -> Result<RestoreSource, RestoreError> {
     if args.log_dir.is_some() {
         return Err(RestoreError::LogsForFile(args.file.clone()));
     }
@@ -257,7 +257,7 @@ fn open_file(args: &Args, temp_dir: &Path) -> Result<Source, RestoreError> {
         written.warnings.push(format!("{error}; if newer logs are there, they were not restored"));
         None
     });
-    Ok(Source { backup, written, later_logs })
+    Ok(RestoreSource { backup, written, later_logs })
 }
 
 /// The zxid with which a restored member starts. Its epoch is 0, so it never replaces the data of a member that was

@@ -12,7 +12,7 @@ use zebu_server::store::snapshots::{SnapshotFile, Unusable};
 
 /// Why a running ensemble was not restored.
 #[derive(Debug, thiserror::Error)]
-pub enum RunningError {
+pub enum RunningRestoreError {
     #[error(transparent)]
     Route(#[from] AdminRouteError),
     #[error("--running takes a single file; make one with `zebu backup FILE --from {}`", .0.display())]
@@ -29,38 +29,38 @@ pub enum RunningError {
 }
 
 /// A restore of a running ensemble.
-pub struct Running<'a> {
+pub struct RunningRestore<'a> {
     pub file: &'a Path,
     /// Whether the ensemble may have data.
     pub replace: bool,
     pub is_dry_run: bool,
 }
 
-impl Running<'_> {
+impl RunningRestore<'_> {
     /// Checks the backup, and sends it to the leader among `routes`.
-    pub fn restore(&self, routes: &[AdminRoute]) -> Result<WrittenFile, RunningError> {
+    pub fn restore(&self, routes: &[AdminRoute]) -> Result<WrittenFile, RunningRestoreError> {
         if location::is_location(self.file) {
-            return Err(RunningError::NotAFile(self.file.into()));
+            return Err(RunningRestoreError::NotAFile(self.file.into()));
         }
         let backup = SnapshotFile::given(self.file, &std::env::temp_dir()).and_then(Backup::check);
-        let Backup { file, facts } = backup.map_err(|why| RunningError::Invalid(self.file.into(), why))?;
+        let Backup { file, facts } = backup.map_err(|why| RunningRestoreError::Invalid(self.file.into(), why))?;
 
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(RunningError::Runtime)?;
+        let runtime = runtime.map_err(RunningRestoreError::Runtime)?;
         let leader = runtime.block_on(find_leader(routes))?;
         let answer = if self.is_dry_run {
             runtime.block_on(upload::check(leader, self.replace))
         } else {
             runtime.block_on(upload::send(leader, file, self.replace))
         };
-        answer.map_err(|error| RunningError::Upload(leader.admin.address.clone(), error))?;
+        answer.map_err(|error| RunningRestoreError::Upload(leader.admin.address.clone(), error))?;
 
         let deed = if self.is_dry_run { Deed::WouldSend } else { Deed::Restored };
         Ok(WrittenFile { deed, ..WrittenFile::new(self.file.into(), facts) })
     }
 }
 
-async fn find_leader(routes: &[AdminRoute]) -> Result<&AdminRoute, RunningError> {
+async fn find_leader(routes: &[AdminRoute]) -> Result<&AdminRoute, RunningRestoreError> {
     let mut reasons = Vec::new();
     for route in routes {
         match upload::require_leader(route).await {
@@ -68,5 +68,5 @@ async fn find_leader(routes: &[AdminRoute]) -> Result<&AdminRoute, RunningError>
             Err(error) => reasons.push(route.explain(&error)),
         }
     }
-    Err(RunningError::NoLeader(reasons))
+    Err(RunningRestoreError::NoLeader(reasons))
 }

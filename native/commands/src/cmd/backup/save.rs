@@ -3,7 +3,7 @@
 use super::directory::{self, DirectoryError};
 use super::download::{AdminClient, DownloadError, Freshness};
 use super::outcome::{self, WrittenFile};
-use super::output::{self, Output, OutputError};
+use super::output::{self, BackupOutput, OutputError};
 use super::time;
 use crate::client::access::AccessFlags;
 use crate::client::admin_route::{AdminRoute, AdminRouteError, AdminUrl};
@@ -29,7 +29,7 @@ const DOWNLOAD_OPTIONS: [&str; 8] =
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("until").requires("from").conflicts_with_all(DOWNLOAD_OPTIONS))]
 #[command(mut_arg("properties", |arg| arg.hide(true)), mut_arg("ignore_java_env", |arg| arg.hide(true)))]
-pub struct Args {
+pub struct BackupArgs {
     /// The file to write, or - for standard output. A file is created only when the backup is complete and verified.
     #[arg(value_name = "FILE|-")]
     file: PathBuf,
@@ -108,13 +108,13 @@ enum SaveError {
 }
 
 /// Runs the command.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &BackupArgs) -> ExitCode {
     let print = if output::is_stdout(&args.file) { outcome::print_beside_stream } else { outcome::print };
     print("backup", save(args), args.json)
 }
 
-fn save(args: &Args) -> Result<WrittenFile, SaveError> {
-    let mut output = Output::open(&args.file, args.overwrite)?;
+fn save(args: &BackupArgs) -> Result<WrittenFile, SaveError> {
+    let mut output = BackupOutput::open(&args.file, args.overwrite)?;
     let received = match &args.from {
         Some(source) => from_directory(args, source, &mut output),
         None => download(args, &mut output),
@@ -127,7 +127,7 @@ fn save(args: &Args) -> Result<WrittenFile, SaveError> {
     Ok(written)
 }
 
-fn from_directory(args: &Args, source: &Path, output: &mut Output) -> Result<WrittenFile, SaveError> {
+fn from_directory(args: &BackupArgs, source: &Path, output: &mut BackupOutput) -> Result<WrittenFile, SaveError> {
     let location = directory::find(source, args.log_dir.as_deref())?;
     let folders = &location.folders;
     let is_beside_file = |dir: &&PathBuf| files::is_same(dir, files::folder_of(&args.file));
@@ -153,7 +153,7 @@ fn from_directory(args: &Args, source: &Path, output: &mut Output) -> Result<Wri
     Ok(directory::confirm(state, args.file.clone(), facts)?)
 }
 
-fn download(args: &Args, output: &mut Output) -> Result<WrittenFile, SaveError> {
+fn download(args: &BackupArgs, output: &mut BackupOutput) -> Result<WrittenFile, SaveError> {
     let routes = AdminRoute::find(&args.server, &args.access)?;
     let patience = Duration::from_millis(args.timeout.into());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(SaveError::Runtime)?;
@@ -179,8 +179,8 @@ fn fetch(
     runtime: &Runtime,
     client: &AdminClient<'_>,
     allow_stale: bool,
-    args: &Args,
-    output: &mut Output,
+    args: &BackupArgs,
+    output: &mut BackupOutput,
 ) -> Result<WrittenFile, SaveError> {
     let (facts, freshness) =
         output.receive(|out| runtime.block_on(client.snapshot(allow_stale, out)).map_err(SaveError::Download))?;

@@ -6,7 +6,7 @@ use super::load::{Kind, Pace, RequestSource, run};
 use super::pool::Pool;
 use super::progress::BenchProgress;
 use super::report::Round;
-use super::target::Target;
+use super::target::BenchTarget;
 use super::template::{self, Template};
 use super::workload::{self, Workload, at_least_one};
 use bytes::BytesMut;
@@ -18,7 +18,7 @@ const MAX_DELETES: usize = 100;
 
 /// Create znodes synchronously and delete them asynchronously.
 #[derive(Debug, clap::Args)]
-pub struct Options {
+pub struct BenchCreateArgs {
     /// Number of clients, spread over the servers. Each sends one create request at a time.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = at_least_one)]
     pub connections: usize,
@@ -35,7 +35,7 @@ pub struct Options {
 
 /// The state of a client.
 #[derive(Clone, Copy, Debug, Default)]
-struct Client {
+struct CreatingClient {
     creating: bool,
     to_delete: Option<u64>,
     number: u64,
@@ -44,7 +44,7 @@ struct Client {
 struct Creates {
     create: Template,
     delete: Template,
-    clients: Vec<Client>,
+    clients: Vec<CreatingClient>,
     next: u64,
     /// No more creates; the remaining znodes have to be deleted.
     ends: bool,
@@ -60,14 +60,14 @@ impl RequestSource for Creates {
         if client.creating || self.ends {
             return None;
         }
-        *client = Client { creating: true, to_delete: None, number: self.next };
+        *client = CreatingClient { creating: true, to_delete: None, number: self.next };
         self.create.put(xid, self.next, out);
         self.next += 1;
         Some(Kind::Create)
     }
 
     fn is_done(&self, connection: usize) -> bool {
-        let idle = |client: &Client| !client.creating && client.to_delete.is_none();
+        let idle = |client: &CreatingClient| !client.creating && client.to_delete.is_none();
         self.ends && self.clients.get(connection).is_none_or(idle)
     }
 
@@ -79,7 +79,7 @@ impl RequestSource for Creates {
     }
 }
 
-impl Workload for Options {
+impl Workload for BenchCreateArgs {
     fn describe(&self) -> String {
         let (clients, size, seconds) = (self.connections, self.size, self.duration);
         format!(
@@ -87,13 +87,13 @@ impl Workload for Options {
         )
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let data = template::value(self.size, 3);
         let path = format!("{root}/c");
         let mut creates = Creates {
             create: Template::numbered(&path, |path| template::create(path, data)),
             delete: Template::numbered(&path, |path| Request::Delete { path, version: -1 }),
-            clients: vec![Client::default(); self.connections],
+            clients: vec![CreatingClient::default(); self.connections],
             next: 0,
             ends: false,
         };

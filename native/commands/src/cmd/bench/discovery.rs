@@ -6,7 +6,7 @@ use super::load::histogram;
 use super::pool::Pool;
 use super::progress::BenchProgress;
 use super::report::{Better, Round};
-use super::target::{Session, Target, connect_request};
+use super::target::{BenchSession, BenchTarget, connect_request};
 use super::template::{self, Template};
 use super::watch::{ask_all, wait_for};
 use super::workload::{self, Workload};
@@ -20,7 +20,7 @@ const EPHEMERAL_SEQUENTIAL: i32 = 3;
 
 /// Let instances of services join and leave while the others watch.
 #[derive(Debug, clap::Args)]
-pub struct Options {
+pub struct BenchDiscoveryArgs {
     /// Number of services.
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
     services: u16,
@@ -40,7 +40,12 @@ struct Service {
 
 impl Service {
     /// Opens the sessions of the instances, registers them and sets their watches.
-    fn start(pool: &mut Pool, target: &Target, path: String, connections: Range<usize>) -> Result<Service, BenchError> {
+    fn start(
+        pool: &mut Pool,
+        target: &BenchTarget,
+        path: String,
+        connections: Range<usize>,
+    ) -> Result<Service, BenchError> {
         let register = Request::Create {
             op: OpCode::Create,
             path: format!("{path}/instance-"),
@@ -66,17 +71,17 @@ impl Service {
     }
 }
 
-impl Workload for Options {
+impl Workload for BenchDiscoveryArgs {
     fn describe(&self) -> String {
-        let Options { services, instances, duration } = self;
+        let BenchDiscoveryArgs { services, instances, duration } = self;
         format!("instances join and leave {services} services with {instances} watchers each, {duration} s")
     }
 
-    fn prepare(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::create_all(target, &format!("{root}/service-"), self.services.into(), 0, progress)
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let (mut pool, mut services, size) = (Pool::new()?, Vec::new(), usize::from(self.instances));
         for n in 0..usize::from(self.services) {
             let path = template::numbered(&format!("{root}/service-"), n as u64);
@@ -87,7 +92,7 @@ impl Workload for Options {
         let turns = services.iter().cycle().take_while(|_| begun.elapsed() < Duration::from_secs(self.duration));
         for (turn, service) in turns.enumerate() {
             let joined = Instant::now();
-            let mut session = Session::open(target.host(turn), &connect_request(target.session_timeout_ms, None))?;
+            let mut session = BenchSession::open(target.host(turn), &connect_request(target.session_timeout_ms, None))?;
             session.must("register an instance", &service.register, &[])?;
             service.refresh(&mut pool)?;
             joins.saturating_record(joined.elapsed().as_micros() as u64);
@@ -105,7 +110,7 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
+    fn clean(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::delete_all(target, &format!("{root}/service-"), self.services.into(), progress)
     }
 }

@@ -4,7 +4,7 @@ use super::error::BenchError;
 use super::host::Host;
 use super::progress::BenchProgress;
 use super::report::{Better, Round};
-use super::target::{REQUEST_TIMEOUT, Session, Target, connect_request, leader};
+use super::target::{BenchSession, BenchTarget, REQUEST_TIMEOUT, connect_request, leader};
 use super::template;
 use super::workload::Workload;
 use std::sync::Mutex;
@@ -23,7 +23,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Kill the leader and measure how long writes are interrupted.
 #[derive(Debug, clap::Args)]
-pub struct Options {
+pub struct BenchKillArgs {
     /// Shell command that kills the leader. It gets the leader's host:port in the variable ZEBU_BENCH_LEADER. Without
     /// this option, the benchmark sends SIGKILL itself; --pids must then list the processes in the order of the
     /// servers.
@@ -39,8 +39,8 @@ pub struct Options {
     pub around: u64,
 }
 
-impl Options {
-    fn kill(&self, target: &Target, leader: usize) -> Result<(), BenchError> {
+impl BenchKillArgs {
+    fn kill(&self, target: &BenchTarget, leader: usize) -> Result<(), BenchError> {
         match (&self.kill, target.processes.pids.get(leader)) {
             (Some(command), _) => shell(command, target.host(leader)),
             (None, Some(pid)) => process::send(*pid, Signal::Kill)
@@ -78,7 +78,7 @@ fn write(
     while !stop.load(Relaxed) {
         let host = hosts[turn % hosts.len()];
         turn += 1;
-        let session = Session::open(host, &connect_request(timeout_ms, granted.as_ref()));
+        let session = BenchSession::open(host, &connect_request(timeout_ms, granted.as_ref()));
         let Ok(mut session) = session.and_then(|session| session.set_timeout(RESPONSE_TIMEOUT).map(|()| session))
         else {
             // The session may have expired, so open a new one after all servers have refused.
@@ -105,12 +105,12 @@ fn write(
     }
 }
 
-impl Workload for Options {
+impl Workload for BenchKillArgs {
     fn describe(&self) -> String {
         "the leader is killed while clients of the other servers are writing".into()
     }
 
-    fn prepare(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &BenchTarget, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         if target.hosts.len() < 3 {
             return Err(BenchError::NoLeader(format!(
                 "{} has too few servers ({}): no quorum is left when one is killed",
@@ -125,7 +125,7 @@ impl Workload for Options {
         session.close()
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let leads = leader(target)?;
         let survivors: Vec<_> =
             target.hosts.iter().enumerate().filter(|(n, _)| *n != leads).map(|(_, host)| host).collect();
@@ -176,7 +176,7 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
+    fn clean(&self, target: &BenchTarget, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         let mut session = target.session()?;
         for n in 0..target.hosts.len() {
             let path = template::numbered(&format!("{root}/w"), n as u64);

@@ -121,7 +121,7 @@ pub fn histogram() -> Histogram<u64> {
 
 /// The requests in flight on a connection, and when the next one is due in an open loop.
 #[derive(Debug)]
-struct Pipeline {
+struct LoadPipeline {
     under_way: VecDeque<(i32, Kind, Instant)>,
     due: Instant,
 }
@@ -144,7 +144,7 @@ pub fn run(
         Pace::Closed(_) => Duration::ZERO,
         Pace::Open(rate) => Duration::from_secs_f64(connections as f64 / rate),
     };
-    let pipeline = |n: usize| Pipeline {
+    let pipeline = |n: usize| LoadPipeline {
         under_way: VecDeque::new(),
         // Evenly spread over the first interval.
         due: begun + interval.mul_f64(n as f64 / connections as f64),
@@ -157,7 +157,7 @@ pub fn run(
     let mut heard = begun;
     loop {
         let now = Instant::now();
-        let is_finished = |n: usize, pipeline: &Pipeline| source.is_done(n) || pipeline.is_finished(pace, end, now);
+        let is_finished = |n: usize, pipeline: &LoadPipeline| source.is_done(n) || pipeline.is_finished(pace, end, now);
         if pipelines.iter().enumerate().all(|(n, pipeline)| pipeline.under_way.is_empty() && is_finished(n, pipeline)) {
             break;
         }
@@ -225,7 +225,7 @@ pub fn run(
     Ok(result)
 }
 
-impl Pipeline {
+impl LoadPipeline {
     /// Whether all requests were sent. An open loop also sends late requests that were due before the end.
     fn is_finished(&self, pace: Pace, end: Option<Instant>, now: Instant) -> bool {
         match pace {
@@ -246,7 +246,7 @@ impl Pipeline {
 /// slowest server would look best.
 fn give_up(
     n: usize,
-    pipeline: &mut Pipeline,
+    pipeline: &mut LoadPipeline,
     source: &mut impl RequestSource,
     (interval, end): (Duration, Instant),
     now: Instant,
@@ -267,7 +267,7 @@ fn give_up(
 fn send(
     pool: &mut Pool,
     n: usize,
-    pipeline: &mut Pipeline,
+    pipeline: &mut LoadPipeline,
     source: &mut impl RequestSource,
     pace: Pace,
     interval: Duration,

@@ -3,7 +3,7 @@
 use super::error::BenchError;
 use super::progress::BenchProgress;
 use super::report::{Better, Round};
-use super::target::Target;
+use super::target::BenchTarget;
 use super::workload::{self, Numbers, Workload, at_least_one};
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(3);
 
 /// Create many znodes and measure speed and memory usage.
 #[derive(Debug, clap::Args)]
-pub struct Options {
+pub struct BenchMemoryArgs {
     /// Number of znodes to create.
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..1_000_000_000))]
     pub znodes: u64,
@@ -30,7 +30,7 @@ pub struct Options {
     pub keep: bool,
 }
 
-impl Workload for Options {
+impl Workload for BenchMemoryArgs {
     fn describe(&self) -> String {
         format!("{} znodes of {} bytes", self.znodes, self.size)
     }
@@ -39,7 +39,7 @@ impl Workload for Options {
         Some("servers reuse the memory of deleted znodes")
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let before = target.processes.resident()?;
         let cpu = target.processes.cpu_seconds()?;
         let prefix = format!("{root}/m");

@@ -5,7 +5,7 @@ use super::load::{Kind, Pace, RequestSource, run};
 use super::pool::Pool;
 use super::progress::BenchProgress;
 use super::report::Round;
-use super::target::Target;
+use super::target::BenchTarget;
 use super::template::{self, Template};
 use super::workload::{self, Loop, Workload};
 use bytes::BytesMut;
@@ -15,7 +15,7 @@ use zebu_protocol::wire::client::Request;
 
 /// Read and write a set of znodes.
 #[derive(Debug, clap::Args)]
-pub struct Options {
+pub struct BenchMixArgs {
     /// Percentage of reads.
     #[arg(long, value_name = "PERCENT", default_value_t = 50, value_parser = clap::value_parser!(u32).range(0..=100))]
     pub reads: u32,
@@ -46,16 +46,16 @@ impl RequestSource for Mix {
     }
 }
 
-impl Workload for Options {
+impl Workload for BenchMixArgs {
     fn describe(&self) -> String {
         format!("{} % reads, {} znodes of {} bytes; {}", self.reads, self.znodes, self.size, self.load.describe())
     }
 
-    fn prepare(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::create_all(target, &format!("{root}/"), self.znodes, self.size, progress)
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let data = Some(template::value(self.size, 2));
         let mut mix = Mix {
             get: Template::numbered(&format!("{root}/"), |path| Request::GetData { path, watch: false }),
@@ -81,7 +81,7 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
+    fn clean(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::delete_all(target, &format!("{root}/"), self.znodes, progress)
     }
 }

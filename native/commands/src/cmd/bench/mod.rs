@@ -29,11 +29,11 @@ use clap::builder::Resettable;
 use error::BenchError;
 use processes::Processes;
 use progress::BenchProgress;
-use report::{Measured, Report};
+use report::{BenchReport, Measured};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Instant;
-use target::Target;
+use target::BenchTarget;
 use workload::Workload;
 use zebu_server::support::user_file;
 
@@ -41,7 +41,7 @@ use zebu_server::support::user_file;
 #[derive(Debug, clap::Args)]
 // Options may stand on both sides of the workload. `requires` would look at one side only.
 #[command(after_help = AFTER_HELP, mut_args = |option| option.global(true).requires(Resettable::Reset))]
-pub struct Args {
+pub struct BenchArgs {
     #[command(subcommand)]
     load: Load,
     #[command(flatten)]
@@ -103,23 +103,23 @@ struct Common {
 #[derive(Debug, clap::Subcommand)]
 enum Load {
     /// Measure a mix of reads and writes on a set of znodes.
-    Mix(mix::Options),
+    Mix(mix::BenchMixArgs),
     /// Create znodes synchronously and delete them asynchronously.
-    Create(create::Options),
+    Create(create::BenchCreateArgs),
     /// Create and delete znodes of a large tree with multis.
-    Multi(multi::Options),
+    Multi(multi::BenchMultiArgs),
     /// Let instances of services join and leave while the others watch.
-    Discovery(discovery::Options),
+    Discovery(discovery::BenchDiscoveryArgs),
     /// Send watch events to many sessions at once.
-    Watch(watch::Options),
+    Watch(watch::BenchWatchArgs),
     /// Open and close sessions.
     Sessions(sessions::Churn),
     /// Keep many idle sessions open.
     Idle(sessions::Idle),
     /// Create many znodes and measure speed and memory usage.
-    Memory(memory::Options),
+    Memory(memory::BenchMemoryArgs),
     /// Kill the leader and measure how long writes are interrupted.
-    Kill(kill::Options),
+    Kill(kill::BenchKillArgs),
 }
 
 impl Load {
@@ -139,7 +139,7 @@ impl Load {
 }
 
 /// Measures and reports.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: BenchArgs) -> ExitCode {
     match measure(&args) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -149,7 +149,7 @@ pub fn run(args: Args) -> ExitCode {
     }
 }
 
-fn targets(common: &Common) -> Result<Vec<Target>, BenchError> {
+fn targets(common: &Common) -> Result<Vec<BenchTarget>, BenchError> {
     let given = match &common.compare[..] {
         [] => vec![common.server.clone()],
         both => both.iter().cloned().map(Some).collect(),
@@ -169,7 +169,7 @@ fn targets(common: &Common) -> Result<Vec<Target>, BenchError> {
             say_error!("zebu bench: measuring {}; to measure ZEBU_SERVER, give it to -s", route.servers);
         }
         let name = common.name.get(n).cloned().unwrap_or_else(|| route.servers.to_string());
-        let target = Target::resolve(name, &route, pids, common.session_timeout)?;
+        let target = BenchTarget::resolve(name, &route, pids, common.session_timeout)?;
         target.processes.cpu_seconds()?;
         targets.push(target);
     }
@@ -182,7 +182,7 @@ fn pids(text: &str) -> Result<Vec<u32>, BenchError> {
     all.ok_or_else(|| BenchError::Options(format!("--pids {text}: expected comma-separated process ids")))
 }
 
-fn measure(args: &Args) -> Result<(), BenchError> {
+fn measure(args: &BenchArgs) -> Result<(), BenchError> {
     let (common, workload) = (&args.common, args.load.workload());
     if !common.root.starts_with('/') || common.root.ends_with('/') {
         let why = format!("--root {}: expected a path such as /zebu-bench", common.root);
@@ -237,7 +237,7 @@ fn measure(args: &Args) -> Result<(), BenchError> {
         root::release(target, root)?;
     }
     progress.end();
-    let report = Report::new(workload.describe(), measured, generator_cpu);
+    let report = BenchReport::new(workload.describe(), measured, generator_cpu);
     if let Some(path) = &common.json {
         report.write_json(path)?;
     }

@@ -5,7 +5,7 @@ use super::error::BenchError;
 use super::load::{Kind, LoadResult, RequestSource};
 use super::progress::BenchProgress;
 use super::report::{Better, Round};
-use super::target::Target;
+use super::target::BenchTarget;
 use super::template;
 use super::workload::{self, Workload};
 use bytes::BytesMut;
@@ -25,7 +25,7 @@ const PARENTS: [(&str, usize); 3] = [
 
 /// Create and delete znodes of a large tree with multis.
 #[derive(Debug, clap::Args)]
-pub struct Options {
+pub struct BenchMultiArgs {
     /// Size of the tree, rounded up to a multiple of 12.
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(1..))]
     znodes: u32,
@@ -58,7 +58,7 @@ impl Inserts<'_> {
     }
 
     /// Sends the multis up to number `end`.
-    fn send(&mut self, end: u64, target: &Target, progress: &BenchProgress) -> Result<LoadResult, BenchError> {
+    fn send(&mut self, end: u64, target: &BenchTarget, progress: &BenchProgress) -> Result<LoadResult, BenchError> {
         self.end = end;
         let result = workload::send_all(target, self, (CONNECTIONS, IN_FLIGHT), progress)?;
         result.check_errors(&target.name, "run a multi")?;
@@ -88,7 +88,7 @@ impl RequestSource for Inserts<'_> {
     }
 }
 
-impl Workload for Options {
+impl Workload for BenchMultiArgs {
     fn describe(&self) -> String {
         format!("{} multis of three creates and three deletes on {} znodes", self.multis, self.znodes)
     }
@@ -97,7 +97,7 @@ impl Workload for Options {
         Some("the peak memory counts from their start")
     }
 
-    fn prepare(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         // Only a process's own user may read this. It's better to fail before the tree is built.
         target.processes.disk_bytes()?;
         PARENTS
@@ -105,7 +105,7 @@ impl Workload for Options {
             .try_for_each(|(name, _)| workload::create_all(target, &format!("{root}/{name}"), TABLES, 0, progress))
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let live = u64::from(self.znodes).div_ceil(3).next_multiple_of(CONNECTIONS as u64);
         let warm = live + u64::from(self.multis / 4);
         let total = warm + u64::from(self.multis);

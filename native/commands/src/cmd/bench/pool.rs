@@ -4,7 +4,7 @@
 use super::error::BenchError;
 use super::host::Host;
 use super::login::PendingLogin;
-use super::target::{REQUEST_TIMEOUT, Target, connect_request};
+use super::target::{BenchTarget, REQUEST_TIMEOUT, connect_request};
 use bytes::{Bytes, BytesMut};
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::SocketAddr;
@@ -22,7 +22,7 @@ const PING_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A response or an event.
 #[derive(Clone, Copy, Debug)]
-pub struct Reply<'a> {
+pub struct PoolReply<'a> {
     /// The request's xid, or [`xid::EVENT`].
     pub xid: i32,
     /// 0, or the error's code.
@@ -31,7 +31,7 @@ pub struct Reply<'a> {
     body: &'a [u8],
 }
 
-impl Reply<'_> {
+impl PoolReply<'_> {
     /// The error code of a multi, or 0. The header of a failed multi may report success. Its body then has 13 bytes for
     /// each operation, which begin with the type -1 and end with an error code.
     pub fn multi_err(&self) -> i32 {
@@ -104,7 +104,7 @@ impl Connection {
             self.session = Some(granted.ok_or_else(|| BenchError::NoSession(host.to_string()))?);
             login.begin()
         } else {
-            let Some(Reply { err, body, .. }) = reply(frame) else {
+            let Some(PoolReply { err, body, .. }) = reply(frame) else {
                 return Err(self.broke("incomplete response header"));
             };
             login.on_reply(err, body).map_err(|source| BenchError::Login { host: host.to_string(), source })?
@@ -166,7 +166,7 @@ impl Pool {
     ///
     /// # Errors
     /// A session can't be opened.
-    pub fn open(&mut self, target: &Target, count: usize) -> Result<(), BenchError> {
+    pub fn open(&mut self, target: &BenchTarget, count: usize) -> Result<(), BenchError> {
         let first = self.connections.len();
         for n in 0..count {
             self.begin(target.host(n), target.session_timeout_ms)?;
@@ -306,7 +306,7 @@ impl Pool {
     ///
     /// # Errors
     /// The connection fails, or the server sends invalid data.
-    pub fn read(&mut self, n: usize, each: &mut dyn FnMut(Reply<'_>)) -> Result<(), BenchError> {
+    pub fn read(&mut self, n: usize, each: &mut dyn FnMut(PoolReply<'_>)) -> Result<(), BenchError> {
         let Some(Some(connection)) = self.connections.get_mut(n) else { return Ok(()) };
         let held = connection.partial.len();
         if self.scratch.len() < held + READ_SIZE {
@@ -354,11 +354,11 @@ impl Pool {
 }
 
 /// Parses a [`zebu_protocol::wire::client::ReplyHeader`] without copying.
-fn reply(frame: &[u8]) -> Option<Reply<'_>> {
+fn reply(frame: &[u8]) -> Option<PoolReply<'_>> {
     let (xid, rest) = frame.split_first_chunk::<4>()?;
     let (_zxid, rest) = rest.split_first_chunk::<8>()?;
     let (err, body) = rest.split_first_chunk::<4>()?;
-    Some(Reply { xid: i32::from_be_bytes(*xid), err: i32::from_be_bytes(*err), body })
+    Some(PoolReply { xid: i32::from_be_bytes(*xid), err: i32::from_be_bytes(*err), body })
 }
 
 #[cfg(test)]

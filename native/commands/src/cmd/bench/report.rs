@@ -2,7 +2,7 @@
 
 use super::error::BenchError;
 use super::load::LoadResult;
-use super::target::{Target, error_name};
+use super::target::{BenchTarget, error_name};
 use crate::output::say;
 use hdrhistogram::Histogram;
 use serde::Serialize;
@@ -96,7 +96,7 @@ impl Round {
     ///
     /// # Errors
     /// A process has ended.
-    pub fn add_usage(&mut self, target: &Target, cpu_before: f64) -> Result<(), BenchError> {
+    pub fn add_usage(&mut self, target: &BenchTarget, cpu_before: f64) -> Result<(), BenchError> {
         if target.processes.pids.is_empty() {
             return Ok(());
         }
@@ -135,7 +135,7 @@ pub struct Ratio {
 
 /// The whole report.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct BenchReport {
     /// A description of the workload.
     pub workload: String,
     /// The targets.
@@ -146,14 +146,14 @@ pub struct Report {
     pub generator_cpu: f64,
 }
 
-impl Report {
+impl BenchReport {
     /// Builds the report, with a comparison if there are two targets.
-    pub fn new(workload: String, targets: Vec<Measured>, generator_cpu: f64) -> Report {
+    pub fn new(workload: String, targets: Vec<Measured>, generator_cpu: f64) -> BenchReport {
         let ratios = match &targets[..] {
             [one, other] => ratios(&one.rounds, &other.rounds),
             _ => Vec::new(),
         };
-        Report { workload, targets, ratios, generator_cpu }
+        BenchReport { workload, targets, ratios, generator_cpu }
     }
 
     /// The report as a text table.
@@ -290,7 +290,7 @@ mod tests {
     fn ratios_compare_measurements_of_the_same_round() {
         // The machine becomes slower, but the ratio stays the same.
         let (one, other) = (measured("a", &[300.0, 240.0, 30.0]), measured("b", &[100.0, 80.0, 10.0]));
-        let report = Report::new("test".into(), vec![one, other], 0.5);
+        let report = BenchReport::new("test".into(), vec![one, other], 0.5);
         assert_eq!(report.ratios, [Ratio { name: "throughput".into(), median: 3.0, low: 3.0, high: 3.0 }]);
         let table = report.table();
         assert!(table.contains("throughput, ops/s") && table.contains("3.00 to 3.00"), "{table}");

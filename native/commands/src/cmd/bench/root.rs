@@ -2,7 +2,7 @@
 //! that a benchmark has created.
 
 use super::error::BenchError;
-use super::target::{Session, Target};
+use super::target::{BenchSession, BenchTarget};
 use zebu_protocol::error::ZkError;
 use zebu_protocol::wire::client::Request;
 
@@ -13,7 +13,7 @@ const MARK: &str = "made-by-zebu-bench";
 ///
 /// # Errors
 /// The server can't be reached, or refuses.
-pub fn claim(target: &Target, wanted: &str) -> Result<String, BenchError> {
+pub fn claim(target: &BenchTarget, wanted: &str) -> Result<String, BenchError> {
     let mut session = target.session()?;
     let mut root = wanted.to_string();
     while exists(&mut session, &root)? && !exists(&mut session, &format!("{root}/{MARK}"))? {
@@ -29,14 +29,14 @@ pub fn claim(target: &Target, wanted: &str) -> Result<String, BenchError> {
 ///
 /// # Errors
 /// The server can't be reached, or refuses.
-pub fn release(target: &Target, root: &str) -> Result<(), BenchError> {
+pub fn release(target: &BenchTarget, root: &str) -> Result<(), BenchError> {
     let ops = [format!("{root}/{MARK}"), root.into()].map(|path| Request::Delete { path, version: -1 }).into();
     let mut session = target.session()?;
     session.must("delete a znode", &Request::Multi { ops }, &[ZkError::NotEmpty, ZkError::NoNode])?;
     session.close()
 }
 
-fn exists(session: &mut Session, path: &str) -> Result<bool, BenchError> {
+fn exists(session: &mut BenchSession, path: &str) -> Result<bool, BenchError> {
     // After any other error, the attempt to create it reports the reason.
     let code = session.ask(&Request::Exists { path: path.into(), watch: false })?;
     Ok(code == 0 || code == ZkError::NoAuth.code())

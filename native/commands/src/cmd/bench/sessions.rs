@@ -5,7 +5,7 @@ use super::load::histogram;
 use super::pool::Pool;
 use super::progress::BenchProgress;
 use super::report::{Better, Round};
-use super::target::{REQUEST_TIMEOUT, Target};
+use super::target::{BenchTarget, REQUEST_TIMEOUT};
 use super::template::Template;
 use super::workload::{self, Workload, at_least_one};
 use std::time::{Duration, Instant};
@@ -38,7 +38,7 @@ impl Workload for Churn {
         format!("{} clients open and close sessions for {} s", self.connections, self.duration)
     }
 
-    fn round(&self, target: &Target, _: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, _: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let mut pool = Pool::new()?;
         let close = Template::fixed(&Request::CloseSession);
         let cpu = target.processes.cpu_seconds()?;
@@ -114,7 +114,7 @@ impl Workload for Idle {
         Some("servers reuse the memory of closed sessions")
     }
 
-    fn round(&self, target: &Target, _: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+    fn round(&self, target: &BenchTarget, _: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let before = target.processes.resident()?;
         let mut pool = Pool::new()?;
         let begun = Instant::now();

@@ -22,7 +22,7 @@ const MAX_FRAME: usize = 64 << 20;
 
 /// An ensemble with its servers, and their processes if known.
 #[derive(Clone, Debug)]
-pub struct Target {
+pub struct BenchTarget {
     /// Its name in the report.
     pub name: String,
     /// Its servers.
@@ -33,14 +33,19 @@ pub struct Target {
     pub session_timeout_ms: i32,
 }
 
-impl Target {
+impl BenchTarget {
     /// Resolves the host names.
     ///
     /// # Errors
     /// A name has no address.
-    pub fn resolve(name: String, route: &Route, pids: Vec<u32>, session_timeout_ms: i32) -> Result<Target, BenchError> {
+    pub fn resolve(
+        name: String,
+        route: &Route,
+        pids: Vec<u32>,
+        session_timeout_ms: i32,
+    ) -> Result<BenchTarget, BenchError> {
         let hosts = route.servers.hosts.iter().map(|host| Host::resolve(host, route)).collect::<Result<_, _>>()?;
-        Ok(Target { name, hosts, processes: Processes { pids }, session_timeout_ms })
+        Ok(BenchTarget { name, hosts, processes: Processes { pids }, session_timeout_ms })
     }
 
     /// The server for the `n`th connection.
@@ -52,10 +57,10 @@ impl Target {
     ///
     /// # Errors
     /// No server opens a session.
-    pub fn session(&self) -> Result<Session, BenchError> {
+    pub fn session(&self) -> Result<BenchSession, BenchError> {
         let mut last = BenchError::NoSession(self.name.clone());
         for host in &self.hosts {
-            match Session::open(host, &connect_request(self.session_timeout_ms, None)) {
+            match BenchSession::open(host, &connect_request(self.session_timeout_ms, None)) {
                 Ok(session) => return Ok(session),
                 Err(error) => last = error,
             }
@@ -75,7 +80,7 @@ pub fn connect_request(timeout_ms: i32, again: Option<&ConnectResponse>) -> Conn
 
 /// A session with one request at a time.
 #[derive(Debug)]
-pub struct Session {
+pub struct BenchSession {
     stream: BlockingStream,
     host: Host,
     xid: i32,
@@ -83,12 +88,12 @@ pub struct Session {
     pub granted: ConnectResponse,
 }
 
-impl Session {
+impl BenchSession {
     /// Connects and waits for the session.
     ///
     /// # Errors
     /// The server can't be reached, or opens no session.
-    pub fn open(host: &Host, request: &ConnectRequest) -> Result<Session, BenchError> {
+    pub fn open(host: &Host, request: &ConnectRequest) -> Result<BenchSession, BenchError> {
         let mut stream = BlockingStream::open(host, REQUEST_TIMEOUT)?;
         stream.send(&request.frame()).map_err(|source| BenchError::NoConnection { host: host.to_string(), source })?;
         let frame = next_frame(&mut stream, host).map_err(|error| match error {
@@ -98,7 +103,7 @@ impl Session {
 
         let granted = ConnectResponse::decode(frame).ok().filter(|granted| granted.timeout_ms > 0);
         let granted = granted.ok_or_else(|| BenchError::NoSession(host.to_string()))?;
-        let mut session = Session { stream, host: host.clone(), xid: 0, granted };
+        let mut session = BenchSession { stream, host: host.clone(), xid: 0, granted };
         session.log_in()?;
         Ok(session)
     }
@@ -147,7 +152,7 @@ impl Session {
     /// Sends a request that must succeed. The errors in `fine` count as success.
     ///
     /// # Errors
-    /// As [`Session::ask`], and any other error of the server.
+    /// As [`BenchSession::ask`], and any other error of the server.
     pub fn must(&mut self, what: &'static str, request: &Request, fine: &[ZkError]) -> Result<(), BenchError> {
         match self.ask(request)? {
             0 => Ok(()),
@@ -159,7 +164,7 @@ impl Session {
     /// Creates a znode and its parents if they don't exist.
     ///
     /// # Errors
-    /// As [`Session::must`].
+    /// As [`BenchSession::must`].
     pub fn ensure(&mut self, path: &str) -> Result<(), BenchError> {
         let ends = path.match_indices('/').map(|(at, _)| at).skip(1).chain([path.len()]);
         for end in ends {
@@ -172,7 +177,7 @@ impl Session {
     /// Closes the session.
     ///
     /// # Errors
-    /// As [`Session::must`].
+    /// As [`BenchSession::must`].
     pub fn close(mut self) -> Result<(), BenchError> {
         self.must("close a session", &Request::CloseSession, &[])
     }
@@ -214,7 +219,7 @@ fn role(host: &Host) -> Option<Role> {
 ///
 /// # Errors
 /// It takes too long.
-pub fn leader(target: &Target) -> Result<usize, BenchError> {
+pub fn leader(target: &BenchTarget) -> Result<usize, BenchError> {
     let deadline = Instant::now() + 2 * REQUEST_TIMEOUT;
     loop {
         let roles: Vec<_> = target.hosts.iter().map(role).collect();

@@ -5,7 +5,7 @@ use super::load::histogram;
 use super::pool::Pool;
 use super::progress::BenchProgress;
 use super::report::{Better, Round};
-use super::target::{REQUEST_TIMEOUT, Target, error_name};
+use super::target::{BenchTarget, REQUEST_TIMEOUT, error_name};
 use super::template::Template;
 use super::workload::{self, Workload, at_least_one};
 use bytes::Bytes;
@@ -15,7 +15,7 @@ use zebu_protocol::wire::client::{AddWatchMode, Request, xid};
 
 /// Send watch events to many sessions at once.
 #[derive(Debug, clap::Args)]
-pub struct Options {
+pub struct BenchWatchArgs {
     /// Number of sessions that watch the znode, spread over the servers.
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = at_least_one)]
     pub watchers: usize,
@@ -27,7 +27,7 @@ pub struct Options {
     pub persistent: bool,
 }
 
-impl Options {
+impl BenchWatchArgs {
     fn path(root: &str) -> String {
         format!("{root}/watched")
     }
@@ -82,20 +82,20 @@ pub(super) fn wait_for(
     Ok(())
 }
 
-impl Workload for Options {
+impl Workload for BenchWatchArgs {
     fn describe(&self) -> String {
         let how = if self.persistent { "persistent recursive watches" } else { "a new watch for each change" };
         format!("{} sessions watch a znode that changes {} times; {how}", self.watchers, self.changes)
     }
 
-    fn prepare(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &BenchTarget, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         let mut session = target.session()?;
-        session.ensure(&Options::path(root))?;
+        session.ensure(&BenchWatchArgs::path(root))?;
         session.close()
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
-        let path = Options::path(root);
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
+        let path = BenchWatchArgs::path(root);
         // The last connection writes. Events may arrive before the response to the write.
         let writer = self.watchers;
         let mut pool = Pool::new()?;
@@ -159,9 +159,9 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
+    fn clean(&self, target: &BenchTarget, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         let mut session = target.session()?;
-        let request = Request::Delete { path: Options::path(root), version: -1 };
+        let request = Request::Delete { path: BenchWatchArgs::path(root), version: -1 };
         session.must("delete a znode", &request, &[zebu_protocol::error::ZkError::NoNode])?;
         session.close()
     }

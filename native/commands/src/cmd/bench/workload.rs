@@ -5,7 +5,7 @@ use super::load::{Kind, LoadResult, Pace, RequestSource, run};
 use super::pool::Pool;
 use super::progress::BenchProgress;
 use super::report::Round;
-use super::target::Target;
+use super::target::BenchTarget;
 use super::template::{self, Template};
 use bytes::BytesMut;
 use std::time::Instant;
@@ -24,7 +24,7 @@ pub trait Workload {
     ///
     /// # Errors
     /// A server refuses it.
-    fn prepare(&self, _target: &Target, _root: &str, _: &BenchProgress) -> Result<(), BenchError> {
+    fn prepare(&self, _target: &BenchTarget, _root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         Ok(())
     }
 
@@ -37,13 +37,13 @@ pub trait Workload {
     ///
     /// # Errors
     /// A connection fails.
-    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError>;
+    fn round(&self, target: &BenchTarget, root: &str, progress: &BenchProgress) -> Result<Round, BenchError>;
 
     /// Deletes everything that [`Workload::prepare`] and the measurements have created.
     ///
     /// # Errors
     /// A server refuses it.
-    fn clean(&self, _target: &Target, _root: &str, _: &BenchProgress) -> Result<(), BenchError> {
+    fn clean(&self, _target: &BenchTarget, _root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         Ok(())
     }
 }
@@ -127,7 +127,7 @@ impl RequestSource for Numbers {
 /// # Errors
 /// Any other error of a server.
 pub fn create_all(
-    target: &Target,
+    target: &BenchTarget,
     prefix: &str,
     count: u64,
     size: usize,
@@ -142,7 +142,7 @@ pub fn create_all(
 ///
 /// # Errors
 /// Any other error of a server.
-pub fn delete_all(target: &Target, prefix: &str, count: u64, progress: &BenchProgress) -> Result<(), BenchError> {
+pub fn delete_all(target: &BenchTarget, prefix: &str, count: u64, progress: &BenchProgress) -> Result<(), BenchError> {
     let template = Template::numbered(prefix, |path| Request::Delete { path, version: -1 });
     let mut deletes = Numbers { template, kind: Kind::Delete, next: 0, end: count };
     let mut result = send_all(target, &mut deletes, AROUND, progress)?;
@@ -155,7 +155,7 @@ pub fn delete_all(target: &Target, prefix: &str, count: u64, progress: &BenchPro
 /// # Errors
 /// A connection fails.
 pub fn send_all(
-    target: &Target,
+    target: &BenchTarget,
     source: &mut impl RequestSource,
     (connections, in_flight): (usize, usize),
     progress: &BenchProgress,

@@ -23,7 +23,7 @@ pub enum Printed {
 }
 
 /// A change of what is printed, or where.
-pub enum Order {
+pub enum PrintOrder {
     /// Print the events of this session from now on.
     Follow(Events),
     /// `printwatches`.
@@ -38,7 +38,7 @@ pub enum Order {
 
 /// The handle of the printing thread. On a thread of the runtime, a slow reader would stop the pings of the session.
 pub struct EventPrinter {
-    orders: mpsc::UnboundedSender<Order>,
+    orders: mpsc::UnboundedSender<PrintOrder>,
     pub printed: watch::Receiver<Printed>,
 }
 
@@ -61,14 +61,14 @@ impl EventPrinter {
     }
 
     /// Takes effect after the events that have arrived.
-    pub fn order(&self, order: Order) {
+    pub fn order(&self, order: PrintOrder) {
         // The thread runs as long as this handle exists.
         let _ = self.orders.send(order);
     }
 
     pub async fn flush(&self) {
         let (reply, done) = oneshot::channel();
-        self.order(Order::Flush(reply));
+        self.order(PrintOrder::Flush(reply));
         let _ = done.await;
     }
 }
@@ -85,7 +85,7 @@ struct Printer {
 }
 
 impl Printer {
-    async fn run(mut self, mut orders: mpsc::UnboundedReceiver<Order>) {
+    async fn run(mut self, mut orders: mpsc::UnboundedReceiver<PrintOrder>) {
         loop {
             tokio::select! {
                 biased;
@@ -98,7 +98,7 @@ impl Printer {
         }
     }
 
-    fn obey(&mut self, order: Order) {
+    fn obey(&mut self, order: PrintOrder) {
         // Only those that wait now, since a busy znode has new ones all the time.
         for _ in 0..self.events.len() {
             if let Ok(incoming) = self.events.try_recv() {
@@ -107,11 +107,11 @@ impl Printer {
         }
 
         match order {
-            Order::Follow(events) => (self.events, self.reports_session) = (events, false),
-            Order::Enable(on) => self.is_enabled = on,
-            Order::ReportSession => self.reports_session = true,
-            Order::Use(above_prompt) => self.above_prompt = Some(above_prompt),
-            Order::Flush(reply) => drop(reply.send(())),
+            PrintOrder::Follow(events) => (self.events, self.reports_session) = (events, false),
+            PrintOrder::Enable(on) => self.is_enabled = on,
+            PrintOrder::ReportSession => self.reports_session = true,
+            PrintOrder::Use(above_prompt) => self.above_prompt = Some(above_prompt),
+            PrintOrder::Flush(reply) => drop(reply.send(())),
         }
     }
 

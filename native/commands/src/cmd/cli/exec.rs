@@ -5,11 +5,11 @@ use super::output::Output;
 use super::parse::Parsed;
 use super::session::{Session, check_path, odd};
 use super::show;
-use super::table::Name;
+use super::table::CommandName;
 use super::values::{acl, version, wrong};
 use bytes::Bytes;
 use serde_json::{Value, json};
-use zebu_client::client::quota::Limits;
+use zebu_client::client::quota::QuotaLimits;
 use zebu_client::client::{Credential, RequestError};
 use zebu_protocol::error::ZkError;
 use zebu_protocol::tree::path;
@@ -30,39 +30,44 @@ impl Session {
         let path = parsed.arg(0).unwrap_or(path::ROOT);
         let needs_path = !matches!(
             parsed.command.name,
-            Name::AddAuth | Name::Create | Name::GetEphemerals | Name::Config | Name::Reconfig | Name::WhoAmI
+            CommandName::AddAuth
+                | CommandName::Create
+                | CommandName::GetEphemerals
+                | CommandName::Config
+                | CommandName::Reconfig
+                | CommandName::WhoAmI
         );
         if needs_path {
             check_path(path, false)?;
         }
         match parsed.command.name {
-            Name::AddAuth => {
+            CommandName::AddAuth => {
                 let auth = parsed.arg(1).map(|text| Bytes::copy_from_slice(text.as_bytes()));
                 let credential = Credential { scheme: path.into(), auth };
                 self.authenticate(credential).await?;
                 Ok(Output::quiet(json!({ "scheme": path, "ok": true })))
             }
-            Name::AddWatch => self.add_watch(parsed, path).await,
-            Name::Config => self.config(parsed).await,
-            Name::Create => self.run_create(parsed, path).await,
-            Name::Delete => {
+            CommandName::AddWatch => self.add_watch(parsed, path).await,
+            CommandName::Config => self.config(parsed).await,
+            CommandName::Create => self.run_create(parsed, path).await,
+            CommandName::Delete => {
                 self.ask(path, Request::Delete { path: path.into(), version: version(parsed)? }).await?;
                 Ok(Output::done(path))
             }
-            Name::DeleteAll => {
+            CommandName::DeleteAll => {
                 // As in zkCli, a negative size means 0.
                 let batch = parsed.number::<i64>("-b")?.unwrap_or(BATCH);
                 self.delete_all(path, usize::try_from(batch).unwrap_or(0)).await
             }
-            Name::Get => self.run_get(parsed, path).await,
-            Name::GetAcl => match self.ask(path, Request::GetAcl { path: path.into() }).await? {
+            CommandName::Get => self.run_get(parsed, path).await,
+            CommandName::GetAcl => match self.ask(path, Request::GetAcl { path: path.into() }).await? {
                 Response::Acl(list, stat) => {
                     let json = json!({ "path": path, "acl": show::acl_json(&list) });
                     Ok(Output::new(show::acl(&list), json).with_stat(&stat, parsed.has("-s")))
                 }
                 other => Err(odd(&other)),
             },
-            Name::GetAllChildrenNumber => {
+            CommandName::GetAllChildrenNumber => {
                 match self.ask(path, Request::GetAllChildrenNumber { path: path.into() }).await? {
                     Response::Number(number) => {
                         Ok(Output::new(number.to_string(), json!({ "path": path, "number": number })))
@@ -70,7 +75,7 @@ impl Session {
                     other => Err(odd(&other)),
                 }
             }
-            Name::GetEphemerals => {
+            CommandName::GetEphemerals => {
                 let prefix = parsed.arg(0).map(String::from);
                 match self.ask(path, Request::GetEphemerals { prefix }).await? {
                     Response::Children(mut paths) => {
@@ -80,26 +85,28 @@ impl Session {
                     other => Err(odd(&other)),
                 }
             }
-            Name::Largest => self.largest(path, parsed.number("-n")?.unwrap_or(ROWS)).await,
-            Name::Ls if parsed.has("-R") => self.list_all(path, parsed.has("-w"), parsed.has("-s")).await,
-            Name::Ls => {
+            CommandName::Largest => self.largest(path, parsed.number("-n")?.unwrap_or(ROWS)).await,
+            CommandName::Ls if parsed.has("-R") => self.list_all(path, parsed.has("-w"), parsed.has("-s")).await,
+            CommandName::Ls => {
                 let (names, stat) = self.children(path, parsed.has("-w")).await?;
                 let json = json!({ "path": path, "children": names });
                 Ok(Output::new(show::list(&names), json).with_stat(&stat, parsed.has("-s")))
             }
-            Name::Reconfig => self.reconfig(parsed).await,
-            Name::RemoveWatches => self.remove_watches(parsed, path).await,
-            Name::Set => self.run_set(parsed, path).await,
-            Name::SetAcl => self.set_acl(parsed, path).await.map_err(Failure::with_note_on_room),
-            Name::Stat => match self.ask(path, Request::Exists { path: path.into(), watch: parsed.has("-w") }).await? {
-                Response::Stat(stat) => Ok(Output::quiet(json!({ "path": path })).with_stat(&stat, true)),
-                other => Err(odd(&other)),
-            },
-            Name::Sync => {
+            CommandName::Reconfig => self.reconfig(parsed).await,
+            CommandName::RemoveWatches => self.remove_watches(parsed, path).await,
+            CommandName::Set => self.run_set(parsed, path).await,
+            CommandName::SetAcl => self.set_acl(parsed, path).await.map_err(Failure::with_note_on_room),
+            CommandName::Stat => {
+                match self.ask(path, Request::Exists { path: path.into(), watch: parsed.has("-w") }).await? {
+                    Response::Stat(stat) => Ok(Output::quiet(json!({ "path": path })).with_stat(&stat, true)),
+                    other => Err(odd(&other)),
+                }
+            }
+            CommandName::Sync => {
                 self.ask(path, Request::Sync { path: path.into() }).await?;
                 Ok(Output::new("Sync is OK", json!({ "path": path, "ok": true })))
             }
-            Name::WhoAmI => match self.ask("", Request::WhoAmI).await? {
+            CommandName::WhoAmI => match self.ask("", Request::WhoAmI).await? {
                 Response::Identities(list) => {
                     let lines = list.iter().map(|info| format!("\n{}: {}", info.scheme, info.user));
                     let json = list.iter().map(|info| json!({ "scheme": info.scheme, "user": info.user }));
@@ -108,17 +115,17 @@ impl Session {
                 }
                 other => Err(odd(&other)),
             },
-            Name::SetQuota => self.run_set_quota(parsed, path).await,
-            Name::ListQuota => self.run_list_quota(path).await,
-            Name::DelQuota => self.run_del_quota(parsed, path).await,
-            Name::Close
-            | Name::Connect
-            | Name::Help
-            | Name::History
-            | Name::PrintWatches
-            | Name::Quit
-            | Name::Redo
-            | Name::Version => Err(Failure::Rule(format!(
+            CommandName::SetQuota => self.run_set_quota(parsed, path).await,
+            CommandName::ListQuota => self.run_list_quota(path).await,
+            CommandName::DelQuota => self.run_del_quota(parsed, path).await,
+            CommandName::Close
+            | CommandName::Connect
+            | CommandName::Help
+            | CommandName::History
+            | CommandName::PrintWatches
+            | CommandName::Quit
+            | CommandName::Redo
+            | CommandName::Version => Err(Failure::Rule(format!(
                 "{} is a shell command and can't be sent to a server",
                 parsed.command.text()
             ))),
@@ -180,13 +187,13 @@ impl Session {
     }
 
     async fn run_set_quota(&self, parsed: &Parsed, path: &str) -> Result<Output, Failure> {
-        let limits = Limits {
+        let limits = QuotaLimits {
             count: parsed.number("-n")?,
             bytes: parsed.number("-b")?,
             count_hard: parsed.number("-N")?,
             bytes_hard: parsed.number("-B")?,
         };
-        if limits == Limits::default() {
+        if limits == QuotaLimits::default() {
             return Err(wrong(format!("setquota: no limit given; usage: {}", parsed.command.usage())));
         }
         if [limits.count, limits.count_hard].into_iter().flatten().any(|limit| limit <= 0) {
@@ -207,7 +214,7 @@ impl Session {
             "absolute path is {}\nOutput quota for {path} {}\nOutput stat for {path} {}",
             quota.at, quota.limits, quota.used
         );
-        let track = |track: &Limits| {
+        let track = |track: &QuotaLimits| {
             json!({
                 "count": track.count,
                 "bytes": track.bytes,
@@ -221,7 +228,7 @@ impl Session {
 
     async fn run_del_quota(&self, parsed: &Parsed, path: &str) -> Result<Output, Failure> {
         let flags = ["-n", "-b", "-N", "-B"].map(|flag| parsed.has(flag));
-        let which = flags.contains(&true).then_some(move |limits: Limits| Limits {
+        let which = flags.contains(&true).then_some(move |limits: QuotaLimits| QuotaLimits {
             count: limits.count.filter(|_| !flags[0]),
             bytes: limits.bytes.filter(|_| !flags[1]),
             count_hard: limits.count_hard.filter(|_| !flags[2]),

@@ -30,12 +30,12 @@ mod terminal;
 mod values;
 mod words;
 
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::access::AccessFlags;
 use crate::client::route::{Route, Target};
 use failure::Failure;
 use script::AfterFailure;
-use shell::{Input, Settings, Shell};
+use shell::{Input, Shell, ShellSettings};
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -44,7 +44,7 @@ use tokio::runtime::Runtime;
 /// Open a shell for a ZooKeeper server, or run a single command.
 #[derive(Debug, clap::Args)]
 #[command(after_help = after_help())]
-pub struct Args {
+pub struct CliArgs {
     /// Comma-separated servers with an optional chroot path, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
     /// [default: this host's server, without the operator's login]
     #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG")]
@@ -75,7 +75,7 @@ pub struct Args {
     command: Vec<String>,
 }
 
-impl Args {
+impl CliArgs {
     fn input(&self) -> Input {
         if !self.command.is_empty() {
             Input::Arguments
@@ -98,8 +98,9 @@ fn after_help() -> String {
 }
 
 /// Runs the shell, the script or the command.
-pub fn run(args: Args) -> ExitCode {
-    let settings = Settings { json: args.json, waits_for_connection: args.wait_for_connection, input: args.input() };
+pub fn run(args: CliArgs) -> ExitCode {
+    let settings =
+        ShellSettings { json: args.json, waits_for_connection: args.wait_for_connection, input: args.input() };
     let fail = |text: String| settings.fail("", &Failure::Rule(text));
 
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build() {
@@ -117,7 +118,7 @@ pub fn run(args: Args) -> ExitCode {
         }
     };
     let timeout = Duration::from_millis(args.timeout.into());
-    let options = Options { timeout, read_only: args.read_only, ..route.options() };
+    let options = ClientOptions { timeout, read_only: args.read_only, ..route.options() };
     let _guard = runtime.enter();
     let mut shell = match Shell::new(route, options, settings) {
         Ok(shell) => shell,
@@ -136,7 +137,7 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 /// Returns whether the single command, the script, or the last command in the terminal succeeded.
-fn run_commands(shell: &mut Shell, args: &Args, input: Input, runtime: &Runtime) -> Result<bool, Failure> {
+fn run_commands(shell: &mut Shell, args: &CliArgs, input: Input, runtime: &Runtime) -> Result<bool, Failure> {
     match input {
         Input::Arguments => runtime.block_on(shell.single(&words::of_arguments(&args.command))),
         Input::Script => {

@@ -13,7 +13,7 @@ use zebu_client::client::{ConnectString, access};
 const ONE_DASH: [&str; 4] = ["-server", "-timeout", "-waitforconnection", "-client-configuration"];
 
 /// An option of `zebu cli`, as one or two words.
-struct Found {
+struct FoundOption {
     words: Vec<String>,
     is_server: bool,
 }
@@ -42,7 +42,7 @@ pub fn arrange(cli: &clap::Command, arguments: &[OsString]) -> Vec<OsString> {
 }
 
 /// The option at the start of `words`.
-fn option(cli: &clap::Command, words: &[String]) -> Option<Found> {
+fn option(cli: &clap::Command, words: &[String]) -> Option<FoundOption> {
     let first = words.first()?;
     let first = if ONE_DASH.contains(&&first[..]) { format!("-{first}") } else { first.clone() };
 
@@ -66,7 +66,7 @@ fn option(cli: &clap::Command, words: &[String]) -> Option<Found> {
 
     let needs_value = definition.get_action().takes_values() && !has_value;
     let value = if needs_value { Some(words.get(1)?.clone()) } else { None };
-    Some(Found { words: [first].into_iter().chain(value).collect(), is_server: definition.get_id() == "server" })
+    Some(FoundOption { words: [first].into_iter().chain(value).collect(), is_server: definition.get_id() == "server" })
 }
 
 /// Moves the options in a command line to `options`, and returns the rest. The command's own flags come first.
@@ -74,7 +74,7 @@ fn take_options(
     cli: &clap::Command,
     command: &ShellCommand,
     mut rest: &[String],
-    options: &mut Vec<Found>,
+    options: &mut Vec<FoundOption>,
 ) -> Vec<String> {
     let mut line = Vec::new();
     while let Some(word) = rest.first() {
@@ -105,7 +105,7 @@ fn take_options(
 }
 
 /// Many commands have a flag `-s` of their own. It names the server unless zkCli would accept the line as it is.
-fn take_server(line: &mut Vec<String>) -> Option<Found> {
+fn take_server(line: &mut Vec<String>) -> Option<FoundOption> {
     let flags = line.iter().take_while(|word| *word != "--").count();
     let is_server =
         |word: &str| is_config(word) || (!word.starts_with(['/', '-']) && word.parse::<ConnectString>().is_ok());
@@ -124,7 +124,7 @@ fn take_server(line: &mut Vec<String>) -> Option<Found> {
 
     is_valid(&without).then(|| {
         *line = without;
-        Found { words, is_server: true }
+        FoundOption { words, is_server: true }
     })
 }
 

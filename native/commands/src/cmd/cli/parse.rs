@@ -4,7 +4,7 @@
 //! is never a flag, and clap can't know which words were quoted.
 
 use super::suggest;
-use super::table::{Flag, Name, ShellCommand, find};
+use super::table::{CommandName, Flag, ShellCommand, find};
 use super::words::Word;
 use std::fmt;
 
@@ -144,13 +144,15 @@ fn take_old_argument(
 ) -> Result<Option<(&'static str, String)>, UsageError> {
     let is_number = |text: &str| text.parse::<i32>().is_ok();
     let flag = match (command.name, &args[..]) {
-        (Name::Get | Name::Ls | Name::Stat, [_, watch]) if matches!(watch.as_str(), "true" | "watch" | "1") => {
+        (CommandName::Get | CommandName::Ls | CommandName::Stat, [_, watch])
+            if matches!(watch.as_str(), "true" | "watch" | "1") =>
+        {
             Some(("-w", String::new()))
         }
-        (Name::Get | Name::Ls | Name::Stat, [_, watch]) if watch == "false" => None,
-        (Name::Delete, [_, version]) if is_number(version) => Some(("-v", version.clone())),
+        (CommandName::Get | CommandName::Ls | CommandName::Stat, [_, watch]) if watch == "false" => None,
+        (CommandName::Delete, [_, version]) if is_number(version) => Some(("-v", version.clone())),
         // It may as well be the end of the value, as in `set /a version 2`.
-        (Name::Set, [_, _, number]) if is_number(number) => {
+        (CommandName::Set, [_, _, number]) if is_number(number) => {
             return Err(UsageError::Value(format!(
                 "set: unexpected argument \"{number}\"; for a version, write -v {number}; otherwise {QUOTE_DATA}"
             )));
@@ -273,37 +275,37 @@ mod tests {
     #[test]
     fn flags_and_arguments_are_accepted_in_any_order() {
         for (line, command, flags, args) in [
-            ("ls /", Name::Ls, vec![], vec!["/"]),
-            ("ls -s -w /", Name::Ls, vec![("-s", ""), ("-w", "")], vec!["/"]),
-            ("ls /a -R", Name::Ls, vec![("-R", "")], vec!["/a"]),
-            ("ls -sw /", Name::Ls, vec![("-s", ""), ("-w", "")], vec!["/"]),
-            ("set /a 1 -v 3", Name::Set, vec![("-v", "3")], vec!["/a", "1"]),
-            ("set -v -1 /a -5", Name::Set, vec![("-v", "-1")], vec!["/a", "-5"]),
-            ("set /a \"-s\"", Name::Set, vec![], vec!["/a", "-s"]),
-            ("set /a -- -s", Name::Set, vec![], vec!["/a", "-s"]),
-            ("set /a -", Name::Set, vec![], vec!["/a", "-"]),
-            ("create -s -e -t 100 /a", Name::Create, vec![("-s", ""), ("-e", ""), ("-t", "100")], vec!["/a"]),
-            ("create /a d world:anyone:r", Name::Create, vec![], vec!["/a", "d", "world:anyone:r"]),
-            ("addwatch -m PERSISTENT /a", Name::AddWatch, vec![("-m", "PERSISTENT")], vec!["/a"]),
-            ("set -v3 /a 1", Name::Set, vec![("-v", "3")], vec!["/a", "1"]),
-            ("set /a -f -", Name::Set, vec![("-f", "-")], vec!["/a"]),
-            ("get /a true", Name::Get, vec![("-w", "")], vec!["/a"]),
-            ("get /a false", Name::Get, vec![], vec!["/a"]),
-            ("ls2 /a true", Name::Ls, vec![("-s", ""), ("-w", "")], vec!["/a"]),
-            ("rmr /a", Name::DeleteAll, vec![], vec!["/a"]),
-            ("delete /a 3", Name::Delete, vec![("-v", "3")], vec!["/a"]),
-            ("ls / # or with -R", Name::Ls, vec![], vec!["/"]),
-            ("get /a // it's there", Name::Get, vec![], vec!["/a"]),
-            ("create /a \"x\" #new", Name::Create, vec![], vec!["/a", "x"]),
-            ("create /a x auth::r # mine", Name::Create, vec![], vec!["/a", "x", "auth::r"]),
-            ("set /a -f file # new", Name::Set, vec![("-f", "file")], vec!["/a"]),
-            ("create /a #ff0000", Name::Create, vec![], vec!["/a", "#ff0000"]),
-            ("addauth digest #1:secret", Name::AddAuth, vec![], vec!["digest", "#1:secret"]),
-            ("ls -?", Name::Help, vec![], vec!["ls"]),
-            ("exit", Name::Quit, vec![], vec![]),
-            ("reconfig -add a,b -remove 1", Name::Reconfig, vec![("-add", "a,b"), ("-remove", "1")], vec![]),
-            ("reconfig --add a --remove 1", Name::Reconfig, vec![("-add", "a"), ("-remove", "1")], vec![]),
-            ("getEphemerals", Name::GetEphemerals, vec![], vec![]),
+            ("ls /", CommandName::Ls, vec![], vec!["/"]),
+            ("ls -s -w /", CommandName::Ls, vec![("-s", ""), ("-w", "")], vec!["/"]),
+            ("ls /a -R", CommandName::Ls, vec![("-R", "")], vec!["/a"]),
+            ("ls -sw /", CommandName::Ls, vec![("-s", ""), ("-w", "")], vec!["/"]),
+            ("set /a 1 -v 3", CommandName::Set, vec![("-v", "3")], vec!["/a", "1"]),
+            ("set -v -1 /a -5", CommandName::Set, vec![("-v", "-1")], vec!["/a", "-5"]),
+            ("set /a \"-s\"", CommandName::Set, vec![], vec!["/a", "-s"]),
+            ("set /a -- -s", CommandName::Set, vec![], vec!["/a", "-s"]),
+            ("set /a -", CommandName::Set, vec![], vec!["/a", "-"]),
+            ("create -s -e -t 100 /a", CommandName::Create, vec![("-s", ""), ("-e", ""), ("-t", "100")], vec!["/a"]),
+            ("create /a d world:anyone:r", CommandName::Create, vec![], vec!["/a", "d", "world:anyone:r"]),
+            ("addwatch -m PERSISTENT /a", CommandName::AddWatch, vec![("-m", "PERSISTENT")], vec!["/a"]),
+            ("set -v3 /a 1", CommandName::Set, vec![("-v", "3")], vec!["/a", "1"]),
+            ("set /a -f -", CommandName::Set, vec![("-f", "-")], vec!["/a"]),
+            ("get /a true", CommandName::Get, vec![("-w", "")], vec!["/a"]),
+            ("get /a false", CommandName::Get, vec![], vec!["/a"]),
+            ("ls2 /a true", CommandName::Ls, vec![("-s", ""), ("-w", "")], vec!["/a"]),
+            ("rmr /a", CommandName::DeleteAll, vec![], vec!["/a"]),
+            ("delete /a 3", CommandName::Delete, vec![("-v", "3")], vec!["/a"]),
+            ("ls / # or with -R", CommandName::Ls, vec![], vec!["/"]),
+            ("get /a // it's there", CommandName::Get, vec![], vec!["/a"]),
+            ("create /a \"x\" #new", CommandName::Create, vec![], vec!["/a", "x"]),
+            ("create /a x auth::r # mine", CommandName::Create, vec![], vec!["/a", "x", "auth::r"]),
+            ("set /a -f file # new", CommandName::Set, vec![("-f", "file")], vec!["/a"]),
+            ("create /a #ff0000", CommandName::Create, vec![], vec!["/a", "#ff0000"]),
+            ("addauth digest #1:secret", CommandName::AddAuth, vec![], vec!["digest", "#1:secret"]),
+            ("ls -?", CommandName::Help, vec![], vec!["ls"]),
+            ("exit", CommandName::Quit, vec![], vec![]),
+            ("reconfig -add a,b -remove 1", CommandName::Reconfig, vec![("-add", "a,b"), ("-remove", "1")], vec![]),
+            ("reconfig --add a --remove 1", CommandName::Reconfig, vec![("-add", "a"), ("-remove", "1")], vec![]),
+            ("getEphemerals", CommandName::GetEphemerals, vec![], vec![]),
         ] {
             let parsed = read(line).unwrap_or_else(|e| panic!("{line}: {e}")).expect(line);
             assert_eq!(parsed.command.name, command, "{line}");

@@ -3,7 +3,7 @@
 use super::failure::Failure;
 use super::session::{Session, join, odd};
 use std::time::{Duration, Instant};
-use zebu_client::client::quota::{self, LIMITS, Limits, STATS};
+use zebu_client::client::quota::{self, LIMITS, QuotaLimits, STATS};
 use zebu_protocol::error::ZkError;
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
@@ -18,9 +18,9 @@ pub struct Quota {
     /// The znode with the limits.
     pub at: String,
     /// The limits.
-    pub limits: Limits,
+    pub limits: QuotaLimits,
     /// The current usage.
-    pub used: Limits,
+    pub used: QuotaLimits,
 }
 
 impl Session {
@@ -38,9 +38,9 @@ impl Session {
         }
     }
 
-    async fn track(&self, path: &str) -> Result<Option<Limits>, Failure> {
+    async fn track(&self, path: &str) -> Result<Option<QuotaLimits>, Failure> {
         match self.ask_outside_chroot(path, Request::GetData { path: path.into(), watch: false }).await {
-            Ok(Response::Data(data, _)) => Ok(Some(Limits::parse(&data.unwrap_or_default()))),
+            Ok(Response::Data(data, _)) => Ok(Some(QuotaLimits::parse(&data.unwrap_or_default()))),
             Ok(other) => Err(odd(&other)),
             Err(Failure::Refused(ZkError::NoNode, _)) => Ok(None),
             Err(failure) => Err(failure),
@@ -48,7 +48,7 @@ impl Session {
     }
 
     /// Zebu counts a large subtree in steps after its quota is set, and shows 0 meanwhile. This waits for the result.
-    async fn usage(&self, whole: &str) -> Result<Limits, Failure> {
+    async fn usage(&self, whole: &str) -> Result<QuotaLimits, Failure> {
         let (stats, begun) = (join(&quota::node(whole), STATS), Instant::now());
         loop {
             let used = self.track(&stats).await?.unwrap_or_default();
@@ -113,7 +113,7 @@ impl Session {
     }
 
     /// Sets limits and keeps those that `limits` doesn't name. Returns warnings for limits that are already exceeded.
-    pub async fn set_quota(&self, path: &str, limits: Limits) -> Result<Vec<String>, Failure> {
+    pub async fn set_quota(&self, path: &str, limits: QuotaLimits) -> Result<Vec<String>, Failure> {
         let whole = self.whole(path);
         if whole == path::ROOT || path::with_ancestors(&whole).any(|above| above == path::QUOTA) {
             return Err(Failure::Rule(format!(
@@ -146,7 +146,7 @@ impl Session {
             }
         };
         // The servers start to count when this znode exists.
-        let nothing = Limits { count: Some(0), bytes: Some(0), ..Limits::default() };
+        let nothing = QuotaLimits { count: Some(0), bytes: Some(0), ..QuotaLimits::default() };
         self.provide(&stats_path, Some(nothing.to_string())).await?;
         let used = self.usage(&whole).await?;
         let (count, bytes) = limits.exceeded(&used);
@@ -169,7 +169,11 @@ impl Session {
 
     /// Keeps only the limits that `which` returns for the present ones. With `None`, deletes the quota and the znodes that
     /// only it needed. Returns whether there was a quota.
-    pub async fn delete_quota(&self, path: &str, which: Option<impl Fn(Limits) -> Limits>) -> Result<bool, Failure> {
+    pub async fn delete_quota(
+        &self,
+        path: &str,
+        which: Option<impl Fn(QuotaLimits) -> QuotaLimits>,
+    ) -> Result<bool, Failure> {
         let mut node = quota::node(&self.whole(path));
         let limits_path = join(&node, LIMITS);
         let Some(limits) = self.track(&limits_path).await? else { return Ok(false) };

@@ -1,14 +1,14 @@
 //! What a user can do about an error. A server sends only a code, and zkCli's text for it says little more.
 
 use super::failure::Failure;
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::remedy::for_access;
 use crate::client::route::Route;
 use zebu_client::client::RequestError;
 use zebu_protocol::error::ZkError;
 
 /// Adds the remedy to a failure of a session with these options, if there is one.
-pub fn add(failure: Failure, options: &Options, route: &Route) -> Failure {
+pub fn add(failure: Failure, options: &ClientOptions, route: &Route) -> Failure {
     if let Some(remedy) = failure.error().and_then(|error| for_access(error, options, route)) {
         return failure.with_note(remedy);
     }

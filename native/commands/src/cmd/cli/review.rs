@@ -5,7 +5,7 @@ use super::members::Change;
 use super::mistakes::{self, Mistake};
 use super::parse::Parsed;
 use super::session::{Session, check_path};
-use super::table::Name;
+use super::table::CommandName;
 use zebu_client::client::access;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::tree::path;
@@ -17,10 +17,10 @@ impl Session {
     /// No server tells the present members, which a `reconfig` is compared with.
     pub(super) async fn review(&self, parsed: &Parsed, is_superuser: bool) -> Result<Vec<Mistake>, Failure> {
         let (name, path) = (parsed.command.name, parsed.first());
-        if name == Name::Reconfig {
+        if name == CommandName::Reconfig {
             return self.review_reconfig(parsed).await;
         }
-        if check_path(path, name == Name::Create).is_err() {
+        if check_path(path, name == CommandName::Create).is_err() {
             return Ok(Vec::new());
         }
 
@@ -28,14 +28,14 @@ impl Session {
         if let Some(Ok(acl)) = parsed.named("acl").map(access::parse) {
             found.extend(mistakes::in_entries(&acl));
             // A new znode can be deleted whatever its ACL is, and one that nobody may change is an ordinary wish.
-            if name == Name::SetAcl && !is_superuser && !mistakes::has_admin(&acl) {
+            if name == CommandName::SetAcl && !is_superuser && !mistakes::has_admin(&acl) {
                 found.push(Mistake::NoAdmin);
             }
         }
-        if name == Name::DeleteAll {
+        if name == CommandName::DeleteAll {
             found.extend(mistakes::in_deletion(path, &self.whole(path)));
         }
-        if name == Name::Set && self.whole(path) == path::CONFIG {
+        if name == CommandName::Set && self.whole(path) == path::CONFIG {
             found.push(Mistake::OverwritesMembers);
         }
         Ok(found)

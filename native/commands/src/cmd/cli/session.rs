@@ -3,7 +3,7 @@
 use super::failure::Failure;
 use super::notices::Notices;
 use crate::client::wait::Wait;
-use crate::client::{Events, Handle, Options, start};
+use crate::client::{ClientOptions, Events, Handle, start};
 use std::cell::Cell;
 use std::pin::pin;
 use std::time::{Duration, Instant};
@@ -20,7 +20,7 @@ pub struct Session {
     /// The client.
     pub client: Handle,
     /// How it connects.
-    pub options: Options,
+    pub options: ClientOptions,
     notices: Notices,
     /// Whether the present command has said what it waits for.
     has_explained_wait: Cell<bool>,
@@ -31,7 +31,7 @@ pub type Node = (Option<bytes::Bytes>, Stat);
 
 impl Session {
     /// Connects.
-    pub fn start(options: Options, notices: Notices) -> (Session, Events) {
+    pub fn start(options: ClientOptions, notices: Notices) -> (Session, Events) {
         let (client, events) = start(options.clone());
         (Session { client, options, notices, has_explained_wait: Cell::new(false) }, events)
     }

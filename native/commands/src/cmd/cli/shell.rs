@@ -1,7 +1,7 @@
 //! The shell: it runs command lines, prints their results, and has the commands that need no server.
 
 use super::data_file::{STANDARD_STREAM, is_standard_input, is_standard_output};
-use super::events::{EventPrinter, Order, Printed};
+use super::events::{EventPrinter, PrintOrder, Printed};
 use super::failure::Failure;
 use super::members::read_members_file;
 use super::notices::Notices;
@@ -10,10 +10,10 @@ use super::parse::{Parsed, UsageError, parse};
 use super::print;
 use super::remedy;
 use super::session::Session;
-use super::table::{self, Name};
+use super::table::{self, CommandName};
 use super::values::wrong;
 use super::words::{self, Word};
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::route::{Route, Target, Who};
 use crate::output::say_error;
 use serde_json::{Value, json};
@@ -46,7 +46,7 @@ pub enum LineResult {
 
 /// How the shell was started.
 #[derive(Clone, Copy, Debug)]
-pub struct Settings {
+pub struct ShellSettings {
     pub json: bool,
     /// Whether `connect` waits for its session.
     pub waits_for_connection: bool,
@@ -62,7 +62,7 @@ pub enum Input {
     Terminal,
 }
 
-impl Settings {
+impl ShellSettings {
     fn is_single(self) -> bool {
         self.input == Input::Arguments
     }
@@ -100,7 +100,7 @@ pub struct Shell {
     pub events: EventPrinter,
     /// How the shell has started. Its `who` changes if `connect` leaves the operator's login behind.
     route: Route,
-    settings: Settings,
+    settings: ShellSettings,
     prints_watches: bool,
     last_watch: Option<Watch>,
     history: Vec<String>,
@@ -110,7 +110,7 @@ pub struct Shell {
 
 impl Shell {
     /// A shell whose client connects at once.
-    pub fn new(route: Route, options: Options, settings: Settings) -> io::Result<Shell> {
+    pub fn new(route: Route, options: ClientOptions, settings: ShellSettings) -> io::Result<Shell> {
         let (session, events) = Session::start(options, settings.notices());
         let events = EventPrinter::start(events, settings.json)?;
         Ok(Shell {
@@ -128,7 +128,7 @@ impl Shell {
     /// Prints the last events and closes the session, before the program ends.
     pub async fn finish(&self) {
         // The deletion of the session's own ephemeral znodes is no news.
-        self.events.order(Order::Enable(false));
+        self.events.order(PrintOrder::Enable(false));
         self.events.flush().await;
         self.close().await;
     }
@@ -179,7 +179,9 @@ impl Shell {
 
         // The following commands are meant for another server or chroot.
         let command = line.split_whitespace().next().and_then(table::find);
-        if matches!(result, LineResult::Failed(_)) && command.is_some_and(|command| command.name == Name::Connect) {
+        if matches!(result, LineResult::Failed(_))
+            && command.is_some_and(|command| command.name == CommandName::Connect)
+        {
             self.close().await;
             self.closed = true;
         }
@@ -205,7 +207,10 @@ impl Shell {
         {
             self.wait_for_events(watch).await?;
             // It has waited for a missing znode, which now exists.
-            if words.first().and_then(|word| table::find(&word.text)).is_some_and(|command| command.name == Name::Stat)
+            if words
+                .first()
+                .and_then(|word| table::find(&word.text))
+                .is_some_and(|command| command.name == CommandName::Stat)
             {
                 return Ok(true);
             }
@@ -247,8 +252,8 @@ impl Shell {
         let name = parsed.command.text();
         self.session.begin_command();
         let result = match parsed.command.name {
-            Name::Quit => return LineResult::Quit,
-            Name::Redo => match self.to_redo(&parsed, depth) {
+            CommandName::Quit => return LineResult::Quit,
+            CommandName::Redo => match self.to_redo(&parsed, depth) {
                 Ok(line) => {
                     if let Some(last) = self.history.last_mut() {
                         last.clone_from(&line);
@@ -258,12 +263,12 @@ impl Shell {
                 }
                 Err(failure) => Err(failure),
             },
-            Name::Close => self.run_close().await,
-            Name::Connect => self.connect(&parsed).await,
-            Name::Help => help(&parsed),
-            Name::History => Ok(self.show_history()),
-            Name::PrintWatches => self.print_watches(&parsed),
-            Name::Version => {
+            CommandName::Close => self.run_close().await,
+            CommandName::Connect => self.connect(&parsed).await,
+            CommandName::Help => help(&parsed),
+            CommandName::History => Ok(self.show_history()),
+            CommandName::PrintWatches => self.print_watches(&parsed),
+            CommandName::Version => {
                 let version = env!("CARGO_PKG_VERSION");
                 Ok(Output::new(format!("zebu CLI version: {version}"), json!({ "version": version })))
             }
@@ -335,15 +340,15 @@ impl Shell {
 
         let result = self.session.run(parsed).await;
         self.last_watch = match (parsed.command.name, &result) {
-            (Name::AddWatch, Ok(_)) => Some(Watch::Persistent),
+            (CommandName::AddWatch, Ok(_)) => Some(Watch::Persistent),
             // `stat` also watches a znode that doesn't exist yet.
-            (_, Ok(_)) | (Name::Stat, Err(Failure::Refused(ZkError::NoNode, _))) => {
+            (_, Ok(_)) | (CommandName::Stat, Err(Failure::Refused(ZkError::NoNode, _))) => {
                 parsed.has("-w").then_some(Watch::Once)
             }
             (_, Err(_)) => None,
         };
         if self.last_watch.is_some() {
-            self.events.order(Order::ReportSession);
+            self.events.order(PrintOrder::ReportSession);
         }
         result
     }
@@ -378,7 +383,7 @@ impl Shell {
             }
             Some(text @ ("on" | "off")) => {
                 self.prints_watches = text == "on";
-                self.events.order(Order::Enable(self.prints_watches));
+                self.events.order(PrintOrder::Enable(self.prints_watches));
                 Ok(Output::quiet(json!({ "printwatches": text == "on" })))
             }
             Some(other) => {
@@ -405,7 +410,7 @@ impl Shell {
         let (session, events) = Session::start(options, self.settings.notices());
         self.session = session;
         self.closed = false;
-        self.events.order(Order::Follow(events));
+        self.events.order(PrintOrder::Follow(events));
 
         if self.settings.waits_for_connection {
             self.session.await_server().await?;
@@ -417,7 +422,7 @@ impl Shell {
     }
 
     /// The user has never typed the operator's password, so it goes only to the servers of its `zoo.cfg`.
-    fn keep_operator_at_home(&mut self, options: &mut Options) {
+    fn keep_operator_at_home(&mut self, options: &mut ClientOptions) {
         let is_member = |host: &HostPort| self.route.servers.hosts.contains(host);
         if !matches!(self.route.who, Who::Operator(_)) || options.to.hosts.iter().all(is_member) {
             return;

@@ -24,7 +24,7 @@ pub fn command(word: &str) -> Option<&'static str> {
 
 /// The flag that is most like this word: one of a command's own, or an option of `zebu cli`.
 pub fn flag(word: &str, own: &[Flag]) -> Option<String> {
-    let cli = <super::Args as clap::Args>::augment_args(clap::Command::new("cli"));
+    let cli = <super::CliArgs as clap::Args>::augment_args(clap::Command::new("cli"));
     let options: Vec<String> = cli.get_arguments().filter_map(|one| Some(format!("--{}", one.get_long()?))).collect();
 
     let names = own.iter().map(|flag| flag.text).chain(options.iter().map(String::as_str));

@@ -4,7 +4,7 @@ use crate::help::wrap;
 
 /// Identifies a command in the program. [`ShellCommand::texts`] has what users type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Name {
+pub enum CommandName {
     AddAuth,
     AddWatch,
     Close,
@@ -52,7 +52,7 @@ pub struct Flag {
 #[derive(Debug)]
 pub struct ShellCommand {
     /// Which one.
-    pub name: Name,
+    pub name: CommandName,
     /// All its spellings, the usual one first.
     pub texts: &'static [&'static str],
     /// Its flags, which may appear anywhere after the name.
@@ -78,36 +78,36 @@ const FILE: Flag = value("-f", "file", "instead of data: take it from this file,
 /// All commands, in alphabetical order.
 pub const COMMANDS: &[ShellCommand] = &[
     ShellCommand {
-        name: Name::AddAuth,
+        name: CommandName::AddAuth,
         texts: &["addauth"],
         flags: &[],
         args: &["scheme", "[auth]"],
         help: "authenticate this session and those of later connects, for example: addauth digest user:password",
     },
     ShellCommand {
-        name: Name::AddWatch,
+        name: CommandName::AddWatch,
         texts: &["addWatch", "addwatch"],
         flags: &[value("-m", "mode", "PERSISTENT or PERSISTENT_RECURSIVE (default)")],
         args: &["path"],
         help: "watch a znode and print every change until the watch is removed",
     },
-    ShellCommand { name: Name::Close, texts: &["close"], flags: &[], args: &[], help: "close the session" },
+    ShellCommand { name: CommandName::Close, texts: &["close"], flags: &[], args: &[], help: "close the session" },
     ShellCommand {
-        name: Name::Config,
+        name: CommandName::Config,
         texts: &["config"],
         flags: &[flag("-c", "print only the version and the connection string for clients"), WATCH, STAT],
         args: &[],
         help: "print the ensemble's configuration",
     },
     ShellCommand {
-        name: Name::Connect,
+        name: CommandName::Connect,
         texts: &["connect"],
         flags: &[],
         args: &["[host:port,…/chroot]"],
         help: "close the session and open a new one, optionally on other servers",
     },
     ShellCommand {
-        name: Name::Create,
+        name: CommandName::Create,
         texts: &["create"],
         flags: &[
             flag("-s", "sequential: the server appends a counter to the name"),
@@ -122,14 +122,14 @@ pub const COMMANDS: &[ShellCommand] = &[
                default, or auth::cdrwa for only the logins of this session",
     },
     ShellCommand {
-        name: Name::Delete,
+        name: CommandName::Delete,
         texts: &["delete"],
         flags: &[value("-v", "version", "delete the znode only if it has this version")],
         args: &["path"],
         help: "delete a znode that has no children; prints nothing",
     },
     ShellCommand {
-        name: Name::DeleteAll,
+        name: CommandName::DeleteAll,
         texts: &["deleteall"],
         flags: &[value(
             "-b",
@@ -140,7 +140,7 @@ pub const COMMANDS: &[ShellCommand] = &[
         help: "delete a znode and everything below it; prints nothing",
     },
     ShellCommand {
-        name: Name::DelQuota,
+        name: CommandName::DelQuota,
         texts: &["delquota"],
         flags: &[
             flag("-n", "remove the soft limit on the number of znodes"),
@@ -152,7 +152,7 @@ pub const COMMANDS: &[ShellCommand] = &[
         help: "remove a znode's quota; with flags, remove only the selected limits",
     },
     ShellCommand {
-        name: Name::Get,
+        name: CommandName::Get,
         texts: &["get"],
         flags: &[
             STAT,
@@ -165,77 +165,77 @@ pub const COMMANDS: &[ShellCommand] = &[
         help: "print a znode's data, or \"null\" if the znode has no data",
     },
     ShellCommand {
-        name: Name::GetAcl,
+        name: CommandName::GetAcl,
         texts: &["getAcl"],
         flags: &[STAT],
         args: &["path"],
         help: "print a znode's ACL; each entry has one line for the scheme and id, and one for the permissions",
     },
     ShellCommand {
-        name: Name::GetAllChildrenNumber,
+        name: CommandName::GetAllChildrenNumber,
         texts: &["getAllChildrenNumber"],
         flags: &[],
         args: &["path"],
         help: "print the number of znodes below a znode, at all levels",
     },
     ShellCommand {
-        name: Name::GetEphemerals,
+        name: CommandName::GetEphemerals,
         texts: &["getEphemerals"],
         flags: &[],
         args: &["[path]"],
         help: "list this session's ephemeral znodes; if a path is given, only those whose path starts with it",
     },
     ShellCommand {
-        name: Name::Help,
+        name: CommandName::Help,
         texts: &["help"],
         flags: &[],
         args: &["[command]"],
         help: "list all commands, or describe one command and its flags",
     },
     ShellCommand {
-        name: Name::History,
+        name: CommandName::History,
         texts: &["history"],
         flags: &[],
         args: &[],
         help: "print the last 11 commands of this shell, with their numbers for redo",
     },
     ShellCommand {
-        name: Name::Largest,
+        name: CommandName::Largest,
         texts: &["largest"],
         flags: &[value("-n", "rows", "the length of each table (default 10)")],
         args: &["[path]"],
         help: "print the subtrees with the most data and the most znodes, and the parents with the most children",
     },
     ShellCommand {
-        name: Name::ListQuota,
+        name: CommandName::ListQuota,
         texts: &["listquota"],
         flags: &[],
         args: &["path"],
         help: "print a quota's limits and the current usage",
     },
     ShellCommand {
-        name: Name::Ls,
+        name: CommandName::Ls,
         texts: &["ls"],
         flags: &[STAT, WATCH, flag("-R", "print everything below the znode, one path per line")],
         args: &["path"],
         help: "print the sorted names of a znode's children, for example [a, b]",
     },
     ShellCommand {
-        name: Name::PrintWatches,
+        name: CommandName::PrintWatches,
         texts: &["printwatches"],
         flags: &[],
         args: &["[on|off]"],
         help: "turn the printing of watch events on or off, or print the current setting",
     },
     ShellCommand {
-        name: Name::Quit,
+        name: CommandName::Quit,
         texts: &["quit", "exit"],
         flags: &[],
         args: &[],
         help: "close the session and exit",
     },
     ShellCommand {
-        name: Name::Reconfig,
+        name: CommandName::Reconfig,
         texts: &["reconfig"],
         flags: &[
             STAT,
@@ -253,14 +253,14 @@ pub const COMMANDS: &[ShellCommand] = &[
         help: "change the members of the ensemble; prints the new configuration",
     },
     ShellCommand {
-        name: Name::Redo,
+        name: CommandName::Redo,
         texts: &["redo"],
         flags: &[],
         args: &["number"],
         help: "run a command from the history again",
     },
     ShellCommand {
-        name: Name::RemoveWatches,
+        name: CommandName::RemoveWatches,
         texts: &["removewatches"],
         flags: &[
             flag("-c", "remove child watches"),
@@ -274,7 +274,7 @@ pub const COMMANDS: &[ShellCommand] = &[
         help: "remove this session's watches on a znode; prints nothing",
     },
     ShellCommand {
-        name: Name::Set,
+        name: CommandName::Set,
         texts: &["set"],
         flags: &[
             STAT,
@@ -286,7 +286,7 @@ pub const COMMANDS: &[ShellCommand] = &[
         help: "set a znode's data; prints nothing",
     },
     ShellCommand {
-        name: Name::SetAcl,
+        name: CommandName::SetAcl,
         texts: &["setAcl"],
         flags: &[
             STAT,
@@ -298,7 +298,7 @@ pub const COMMANDS: &[ShellCommand] = &[
                or auth::cdrwa for the logins of this session",
     },
     ShellCommand {
-        name: Name::SetQuota,
+        name: CommandName::SetQuota,
         texts: &["setquota"],
         flags: &[
             value(
@@ -322,28 +322,28 @@ pub const COMMANDS: &[ShellCommand] = &[
         help: "set a quota on a znode and everything below it; prints a warning if a limit is already exceeded",
     },
     ShellCommand {
-        name: Name::Stat,
+        name: CommandName::Stat,
         texts: &["stat"],
         flags: &[WATCH],
         args: &["path"],
         help: "print a znode's stat, one field per line",
     },
     ShellCommand {
-        name: Name::Sync,
+        name: CommandName::Sync,
         texts: &["sync"],
         flags: &[],
         args: &["path"],
         help: "wait until the server has caught up with the leader; prints \"Sync is OK\"",
     },
     ShellCommand {
-        name: Name::Version,
+        name: CommandName::Version,
         texts: &["version"],
         flags: &[],
         args: &[],
         help: "print this program's version",
     },
     ShellCommand {
-        name: Name::WhoAmI,
+        name: CommandName::WhoAmI,
         texts: &["whoami"],
         flags: &[],
         args: &[],

@@ -1,7 +1,7 @@
 //! The shell in a terminal: prompt, line editing and the history file.
 
 use super::complete::Helper;
-use super::events::Order;
+use super::events::PrintOrder;
 use super::failure::Failure;
 use super::shell::{LineResult, Shell};
 use super::words;
@@ -57,7 +57,7 @@ fn new_editor(shell: &Shell) -> Result<LineEditor, Failure> {
         && let Ok(mut printer) = editor.create_external_printer()
     {
         // Nobody sees the events if the terminal is closed.
-        shell.events.order(Order::Use(Box::new(move |text| drop(printer.print(text)))));
+        shell.events.order(PrintOrder::Use(Box::new(move |text| drop(printer.print(text)))));
     }
     Ok(editor)
 }

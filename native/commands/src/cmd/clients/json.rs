@@ -1,6 +1,6 @@
 //! `zebu clients --json`. A figure that is unknown is `null`, and `lowerBounds` names those that may be too low.
 
-use super::servers::Servers;
+use super::servers::EnsembleServers;
 use super::wording;
 use serde_json::{Value, json};
 use zebu_live::host_table::{Count, FoundSession, HostRow, HostTable};
@@ -8,7 +8,7 @@ use zebu_live::subtrees::{Size, Subtrees};
 use zebu_live::unknown::Known;
 
 /// One object for the hosts and the tree.
-pub fn hosts(table: &HostTable, subtrees: &Known<Subtrees>, servers: &Servers) -> String {
+pub fn hosts(table: &HostTable, subtrees: &Known<Subtrees>, servers: &EnsembleServers) -> String {
     let hosts: Vec<Value> = table.rows.iter().map(|row| host(row, servers)).collect();
     let mut unknown = gaps(table, servers);
     if let Err(why) = subtrees {
@@ -18,12 +18,12 @@ pub fn hosts(table: &HostTable, subtrees: &Known<Subtrees>, servers: &Servers) -
 }
 
 /// One object for the sought session.
-pub fn session(table: &HostTable, servers: &Servers) -> String {
+pub fn session(table: &HostTable, servers: &EnsembleServers) -> String {
     let session = table.session.as_ref().map(|session| found(session, servers));
     json!({ "session": session, "unknown": gaps(table, servers) }).to_string()
 }
 
-fn host(row: &HostRow, servers: &Servers) -> Value {
+fn host(row: &HostRow, servers: &EnsembleServers) -> Value {
     let fullest = row.fullest.map(|fullest| {
         json!({ "serverId": servers.real_id(fullest.server), "connections": fullest.connections, "limit": fullest.limit })
     });
@@ -59,7 +59,7 @@ fn host(row: &HostRow, servers: &Servers) -> Value {
 }
 
 /// The id is a text, since many readers of JSON would round the number.
-fn found(session: &FoundSession, servers: &Servers) -> Value {
+fn found(session: &FoundSession, servers: &EnsembleServers) -> Value {
     let object = json!({
         "id": session.id.to_string(),
         "state": session.state,
@@ -103,7 +103,7 @@ fn tree(subtrees: &Subtrees) -> Value {
     tree
 }
 
-fn gaps(table: &HostTable, servers: &Servers) -> Vec<Value> {
+fn gaps(table: &HostTable, servers: &EnsembleServers) -> Vec<Value> {
     let gaps = table.gaps.iter();
     gaps.map(|gap| json!({ "serverId": servers.real_id(gap.server), "part": gap.part, "why": wording::gap(gap) }))
         .collect()

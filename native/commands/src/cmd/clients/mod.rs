@@ -7,11 +7,11 @@ mod wording;
 
 use crate::client;
 use crate::client::access::AccessFlags;
-use crate::client::census::{self, Question};
+use crate::client::census::{self, CensusQuestion};
 use crate::client::login::HeaderError;
 use crate::client::route::{Route, RouteError, Target};
 use crate::output::{for_stdout, say, say_error};
-use servers::Servers;
+use servers::EnsembleServers;
 use std::io;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -24,7 +24,7 @@ use zebu_protocol::tree::path;
 /// Show the clients of an ensemble by host, and where its tree is large or grows.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct Args {
+pub struct ClientsArgs {
     /// Client or AdminServer addresses of the servers, separated by commas, or a server's zoo.cfg or its directory
     /// [env: ZEBU_SERVER] [default: /etc/zebu for its operator, otherwise localhost:2181]
     #[arg(value_name = "HOST:PORT,…|ZOO_CFG")]
@@ -84,7 +84,7 @@ fn sought(text: &str) -> Result<Sought, &'static str> {
 
 /// Why the command gives no answer.
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+enum ClientsFailure {
     #[error(transparent)]
     Route(#[from] RouteError),
     #[error(transparent)]
@@ -94,7 +94,7 @@ enum Failure {
 }
 
 /// Runs it.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &ClientsArgs) -> ExitCode {
     match execute(args) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
@@ -106,17 +106,18 @@ pub fn run(args: &Args) -> ExitCode {
 }
 
 /// Returns whether it has found what was asked for.
-fn execute(args: &Args) -> Result<bool, Failure> {
+fn execute(args: &ClientsArgs) -> Result<bool, ClientsFailure> {
     let route = Route::find(args.server.as_ref().or(args.servers.as_ref()), &args.access)?;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::Runtime)?;
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(ClientsFailure::Runtime)?;
     let is_found = runtime.block_on(report(&route, args));
     // Otherwise the command would wait for the lookup of a member's name, which it has given up on.
     runtime.shutdown_background();
     is_found
 }
 
-async fn report(route: &Route, args: &Args) -> Result<bool, Failure> {
-    let servers = Servers::find(route, &args.access, Duration::from_millis(args.timeout)).await?;
+async fn report(route: &Route, args: &ClientsArgs) -> Result<bool, ClientsFailure> {
+    let servers = EnsembleServers::find(route, &args.access, Duration::from_millis(args.timeout)).await?;
     let is_found = match &args.session {
         Some(Sought(ids)) => report_session(&servers, ids, args).await,
         None => report_hosts(&servers, args).await,
@@ -128,7 +129,7 @@ async fn report(route: &Route, args: &Args) -> Result<bool, Failure> {
     Ok(is_found)
 }
 
-async fn report_session(servers: &Servers, ids: &[SessionId], args: &Args) -> bool {
+async fn report_session(servers: &EnsembleServers, ids: &[SessionId], args: &ClientsArgs) -> bool {
     let testimonies = servers.with_unasked(census::find_session(&servers.informants, ids).await);
     let mut gaps = testimonies.gaps();
     gaps.retain(|gap| gap.part != Part::Limit);
@@ -138,7 +139,7 @@ async fn report_session(servers: &Servers, ids: &[SessionId], args: &Args) -> bo
     table.session.is_some()
 }
 
-async fn report_hosts(servers: &Servers, args: &Args) -> bool {
+async fn report_hosts(servers: &EnsembleServers, args: &ClientsArgs) -> bool {
     let (mut table, is_told) = hosts(servers).await;
     // The session of this search must not be in the table, so it comes second.
     let subtrees = subtrees(servers).await;
@@ -153,11 +154,11 @@ async fn report_hosts(servers: &Servers, args: &Args) -> bool {
 }
 
 /// The table, and whether any server has told its clients.
-async fn hosts(servers: &Servers) -> (HostTable, bool) {
+async fn hosts(servers: &EnsembleServers) -> (HostTable, bool) {
     let mut counts = 0;
     loop {
         // Earlier counts would include the requests with which this command has read the tree in an earlier run.
-        let question = if counts == 0 { Question::HostsFromNow } else { Question::Hosts };
+        let question = if counts == 0 { CensusQuestion::HostsFromNow } else { CensusQuestion::Hosts };
         let testimonies = servers.with_unasked(census::testimonies(&servers.informants, question).await);
         let table = testimonies.table();
         if !table.is_counting || counts == MAX_COUNTS {
@@ -169,7 +170,7 @@ async fn hosts(servers: &Servers) -> (HostTable, bool) {
     }
 }
 
-async fn subtrees(servers: &Servers) -> Known<Subtrees> {
+async fn subtrees(servers: &EnsembleServers) -> Known<Subtrees> {
     let mut session = None;
     let open = || {
         let options = servers.session.clone()?;

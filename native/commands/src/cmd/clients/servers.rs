@@ -1,6 +1,6 @@
 //! Finds the servers to ask: the members that `zebu status` finds, and the AdminServers that the user knows.
 
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::access::AccessFlags;
 use crate::client::admin::{Admin, AdminError};
 use crate::client::admin_route::{AdminRoute, DEFAULT_PATH};
@@ -20,10 +20,10 @@ use zebu_live::unknown::{Known, Unknown};
 use zebu_protocol::id::ServerId;
 
 /// The servers of one ensemble.
-pub struct Servers {
+pub struct EnsembleServers {
     pub informants: Vec<Informant>,
     /// For a session at those that serve.
-    pub session: Known<Options>,
+    pub session: Known<ClientOptions>,
     pub limit: Duration,
     /// Those that are already known to be silent or down. Each question to them might wait again.
     unasked: Vec<(ServerId, Unknown)>,
@@ -31,11 +31,11 @@ pub struct Servers {
     nameless: BTreeMap<ServerId, HostPort>,
 }
 
-impl Servers {
-    pub async fn find(route: &Route, flags: &AccessFlags, limit: Duration) -> Result<Servers, HeaderError> {
+impl EnsembleServers {
+    pub async fn find(route: &Route, flags: &AccessFlags, limit: Duration) -> Result<EnsembleServers, HeaderError> {
         let roster = Roster::ask(route, limit).await;
         let (contacts, nameless) = (BTreeMap::new(), BTreeMap::new());
-        let mut ports = Ports { route, contacts, nameless, serving: Vec::new(), unasked: Vec::new() };
+        let mut ports = ServerContacts { route, contacts, nameless, serving: Vec::new(), unasked: Vec::new() };
         ports.add_members(&roster);
         ports.add_given(&roster, limit).await?;
         ports.add_own_admin(&roster, flags);
@@ -52,13 +52,13 @@ impl Servers {
 
         let to = ConnectString { hosts: ports.serving, chroot: Default::default() };
         let session = if !to.hosts.is_empty() {
-            Ok(Options { to, first: None, ..route.options() })
+            Ok(ClientOptions { to, first: None, ..route.options() })
         } else if has_client_port {
             Err(Unknown::NotServing)
         } else {
             Err(Unknown::NoAddress)
         };
-        Ok(Servers { informants, session, limit, unasked: ports.unasked, nameless: ports.nameless })
+        Ok(EnsembleServers { informants, session, limit, unasked: ports.unasked, nameless: ports.nameless })
     }
 
     /// Adds the servers that are not asked to the answers of the others.
@@ -78,7 +78,7 @@ impl Servers {
     }
 }
 
-struct Ports<'a> {
+struct ServerContacts<'a> {
     route: &'a Route,
     contacts: BTreeMap<ServerId, Contact>,
     nameless: BTreeMap<ServerId, HostPort>,
@@ -86,7 +86,7 @@ struct Ports<'a> {
     unasked: Vec<(ServerId, Unknown)>,
 }
 
-impl Ports<'_> {
+impl ServerContacts<'_> {
     fn add_members(&mut self, roster: &Roster) {
         for (id, member) in &roster.members {
             match &member.address {

@@ -1,6 +1,6 @@
 //! The answer for people.
 
-use super::servers::Servers;
+use super::servers::EnsembleServers;
 use super::wording;
 use crate::help::wrap_at;
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ const HOST_HEADER: [&str; 10] =
     ["HOST", "CONNS", "LIMIT", "SESSIONS", "TIMEOUT", "WATCHES", "EPHEMERALS", "REQ/S", "OPENED", "EXPIRED"];
 
 /// The paragraphs about hosts, refusals, subtrees and gaps. Without `is_told`, no server has answered.
-pub fn hosts(table: &HostTable, is_told: bool, subtrees: &Known<Subtrees>, servers: &Servers) -> String {
+pub fn hosts(table: &HostTable, is_told: bool, subtrees: &Known<Subtrees>, servers: &EnsembleServers) -> String {
     let hosts = if !table.rows.is_empty() {
         host_lines(table)
     } else if is_told {
@@ -76,7 +76,7 @@ fn name(row: &HostRow) -> String {
 }
 
 /// Each remedy is given once.
-fn trouble_lines(table: &HostTable, servers: &Servers) -> Vec<String> {
+fn trouble_lines(table: &HostTable, servers: &EnsembleServers) -> Vec<String> {
     let mut lines = Vec::new();
     let mut explained = BTreeSet::new();
     for row in &table.rows {
@@ -95,7 +95,7 @@ fn trouble_lines(table: &HostTable, servers: &Servers) -> Vec<String> {
     lines
 }
 
-fn refusal_line(row: &HostRow, refusal: &LastRefusal, servers: &Servers) -> String {
+fn refusal_line(row: &HostRow, refusal: &LastRefusal, servers: &EnsembleServers) -> String {
     let times = if refusal.count == 1 { "once,".into() } else { format!("{} times, last", refusal.count) };
     let (age, server) = (wording::age(refusal.age_ms), servers.name(refusal.server));
     let reason = wording::reason(refusal.reason);
@@ -139,7 +139,7 @@ fn subtree_lines(subtrees: &Subtrees) -> Vec<String> {
 }
 
 /// The paragraphs about the sought session and the gaps.
-pub fn session(table: &HostTable, servers: &Servers) -> String {
+pub fn session(table: &HostTable, servers: &EnsembleServers) -> String {
     let about = match &table.session {
         Some(session) => session_lines(session, servers),
         None if table.gaps.iter().any(|gap| gap.part == Part::Clients) => {
@@ -150,7 +150,7 @@ pub fn session(table: &HostTable, servers: &Servers) -> String {
     paragraphs([about, gap_lines(table, servers)])
 }
 
-fn session_lines(session: &FoundSession, servers: &Servers) -> Vec<String> {
+fn session_lines(session: &FoundSession, servers: &EnsembleServers) -> Vec<String> {
     let state = match session.state {
         SessionState::Alive if session.is_connected => "connected",
         SessionState::Alive => "alive, but not connected to a server that has answered",
@@ -191,7 +191,7 @@ fn session_lines(session: &FoundSession, servers: &Servers) -> Vec<String> {
     lines
 }
 
-fn gap_lines(table: &HostTable, servers: &Servers) -> Vec<String> {
+fn gap_lines(table: &HostTable, servers: &EnsembleServers) -> Vec<String> {
     let mut lines = Vec::new();
     for (gap, ids) in table.gaps_by_reason() {
         let names: Vec<String> = ids.into_iter().map(|id| servers.name(id)).collect();

@@ -13,7 +13,7 @@ use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::plan::{Plan, ServerPlan, explain_file};
+use super::plan::{DemoPlan, ServerPlan, explain_file};
 
 /// A server that ended while the demo was running.
 #[derive(Debug)]
@@ -31,14 +31,14 @@ pub struct Ended {
 pub struct Children {
     program: PathBuf,
     log_filter: Option<String>,
-    running: Vec<Running>,
+    running: Vec<RunningChild>,
     report: mpsc::Sender<(u16, Option<ExitStatus>)>,
     ends: mpsc::Receiver<(u16, Option<ExitStatus>)>,
     waiters: JoinSet<()>,
 }
 
 #[derive(Debug)]
-struct Running {
+struct RunningChild {
     id: u16,
     pid: u32,
     log: PathBuf,
@@ -52,7 +52,7 @@ impl Children {
     ///
     /// # Errors
     /// A message if a log file can't be opened or the program can't be started. Servers that were started are ended.
-    pub fn spawn(plan: &Plan, log_filter: Option<String>) -> Result<Self, String> {
+    pub fn spawn(plan: &DemoPlan, log_filter: Option<String>) -> Result<Self, String> {
         let program =
             std::env::current_exe().map_err(|error| format!("can't find the path of this program: {error}"))?;
         let (report, ends) = mpsc::channel(plan.servers.len());
@@ -165,7 +165,7 @@ impl Children {
         }
     }
 
-    fn forget(&mut self, id: u16) -> Option<Running> {
+    fn forget(&mut self, id: u16) -> Option<RunningChild> {
         let index = self.running.iter().position(|server| server.id == id)?;
         Some(self.running.remove(index))
     }
@@ -176,7 +176,7 @@ pub fn program() -> String {
     shell_word(&std::env::args_os().next().unwrap_or_else(|| "zebu".into()).to_string_lossy())
 }
 
-fn spawn_one(program: &Path, server: &ServerPlan, log_filter: Option<&str>) -> Result<(Running, Child), String> {
+fn spawn_one(program: &Path, server: &ServerPlan, log_filter: Option<&str>) -> Result<(RunningChild, Child), String> {
     let path = server.log_file();
     let log = File::options().create(true).append(true).open(&path).map_err(|error| explain_file(&path, &error))?;
     let errors = log.try_clone().map_err(|error| explain_file(&path, &error))?;
@@ -196,7 +196,7 @@ fn spawn_one(program: &Path, server: &ServerPlan, log_filter: Option<&str>) -> R
         .map_err(|error| format!("can't start server {}: {error}", server.id))?;
     let pid = child.id().ok_or_else(|| format!("server {} exited immediately; see {}", server.id, path.display()))?;
     Ok((
-        Running {
+        RunningChild {
             id: server.id,
             pid,
             log: path,

@@ -1,7 +1,7 @@
 //! The clients that people create in the lab. Each has a real session with the demo's servers.
 
 use super::error::ControlError;
-use crate::client::{self, Events, Handle, Incoming, Options};
+use crate::client::{self, ClientOptions, Events, Handle, Incoming};
 use crate::lab::collector::Collector;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -50,7 +50,7 @@ impl Clients {
         let client = self
             .clients
             .entry(id)
-            .or_insert_with(|| Some(Client::start(id, self.servers.clone(), self.collector.clone())));
+            .or_insert_with(|| Some(DemoClient::start(id, self.servers.clone(), self.collector.clone())));
         let client = client.as_ref().filter(|client| !client.is_closed()).ok_or(ControlError::ClientEnded(id))?;
         client.try_send((line, request, via)).map_err(|_| ControlError::TooManyRequests(id))
     }
@@ -65,7 +65,7 @@ impl Clients {
 }
 
 /// The task of one client. It sends one request at a time, like a shell.
-struct Client {
+struct DemoClient {
     handle: Handle,
     servers: BTreeMap<ServerId, HostPort>,
     collector: Collector,
@@ -75,10 +75,10 @@ struct Client {
     has_ended: bool,
 }
 
-impl Client {
+impl DemoClient {
     fn start(id: ClientId, servers: BTreeMap<ServerId, HostPort>, collector: Collector) -> mpsc::Sender<Typed> {
         let to = ConnectString { hosts: servers.values().cloned().collect(), chroot: Default::default() };
-        let options = Options {
+        let options = ClientOptions {
             to,
             first: None,
             timeout: SESSION_TIMEOUT,
@@ -90,7 +90,7 @@ impl Client {
         let (handle, events) = client::start(options);
         let (sender, requests) = mpsc::channel(LINES);
         let client =
-            Client { handle, servers, collector, id, transcript: VecDeque::new(), waiting: None, has_ended: false };
+            DemoClient { handle, servers, collector, id, transcript: VecDeque::new(), waiting: None, has_ended: false };
         task::spawn(client.run(requests, events));
         sender
     }

@@ -3,7 +3,7 @@
 use super::children::Children;
 use super::clients::Clients;
 use super::error::ControlError;
-use super::plan::Plan;
+use super::plan::DemoPlan;
 use crate::lab::collector::Collector;
 use crate::lab::command::LabCommand;
 use std::collections::BTreeSet;
@@ -24,7 +24,7 @@ pub struct Controls {
 
 impl Controls {
     /// Nothing yet.
-    pub fn new(plan: &Plan, collector: Collector) -> Controls {
+    pub fn new(plan: &DemoPlan, collector: Collector) -> Controls {
         let servers = plan.servers.iter().map(|server| (server.server_id(), server.client_address())).collect();
         Controls { clients: Clients::new(servers, collector.clone()), collector, cut: BTreeSet::new() }
     }
@@ -36,7 +36,7 @@ impl Controls {
     pub async fn execute(
         &mut self,
         command: LabCommand,
-        plan: &Plan,
+        plan: &DemoPlan,
         children: &mut Children,
     ) -> Result<(), ControlError> {
         let find = |server: ServerId| {
@@ -101,13 +101,13 @@ impl Controls {
     }
 
     /// Heals all links if a server was started by hand behind a cut, which it would ignore. Returns that server.
-    pub async fn heal_ignored_cuts(&mut self, plan: &Plan, children: &mut Children) -> Option<ServerId> {
+    pub async fn heal_ignored_cuts(&mut self, plan: &DemoPlan, children: &mut Children) -> Option<ServerId> {
         let server = outside_server(&self.cut, plan, children).await?;
         self.set_cuts(Cuts::new(), &LabCommand::HealAll, plan, children).await;
         Some(server)
     }
 
-    async fn set_cuts(&mut self, cut: Cuts, command: &LabCommand, plan: &Plan, children: &mut Children) {
+    async fn set_cuts(&mut self, cut: Cuts, command: &LabCommand, plan: &DemoPlan, children: &mut Children) {
         let links = Item::Links { cut: cut.iter().copied().collect(), command: serde_json::json!(command).to_string() };
         self.collector.report(ServerId::NONE, vec![links]);
 
@@ -116,7 +116,7 @@ impl Controls {
     }
 
     /// Tells each server from which servers nothing arrives, see [`zebu_server::owner::cut_links`].
-    async fn send_cuts(&self, plan: &Plan, children: &mut Children) {
+    async fn send_cuts(&self, plan: &DemoPlan, children: &mut Children) {
         for server in &plan.servers {
             let senders = self.cut.iter().filter(|(_, to)| *to == server.server_id()).map(|(from, _)| from.to_string());
             children.write_line(server.id, senders.collect::<Vec<_>>().join(" ")).await;
@@ -125,7 +125,7 @@ impl Controls {
 }
 
 /// A server that would have to carry out one of these cuts, but runs outside the demo.
-async fn outside_server(cut: &Cuts, plan: &Plan, children: &Children) -> Option<ServerId> {
+async fn outside_server(cut: &Cuts, plan: &DemoPlan, children: &Children) -> Option<ServerId> {
     for server in plan.servers.iter().filter(|server| cut.iter().any(|(_, to)| *to == server.server_id())) {
         if children.pid(server.id).is_none() && server.is_listening().await {
             return Some(server.server_id());

@@ -20,12 +20,12 @@ use crate::cmd::serve::log_filter;
 use crate::lab::collector::Collector;
 use crate::lab::command::LabCommand;
 use crate::lab::files::{EmbeddedLab, LabFiles};
-use crate::lab::routes::{self, Live, Order};
-use crate::lab::servers::{Access, Given, GivenAddress, Servers};
+use crate::lab::routes::{self, DemoOrder, Live};
+use crate::lab::servers::{Given, GivenAddress, LabAccess, Servers};
 use crate::output::say_error;
 use children::Children;
 use controls::Controls;
-use plan::{FirstPorts, Plan, PortRange};
+use plan::{DemoPlan, FirstPorts, PortRange};
 pub use plan::{explain_port, explain_wildcard, http_address};
 use watch::{Leader, LeaderChange};
 use zebu_server::platform::dir_lock::DirLock;
@@ -41,7 +41,7 @@ const CUT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The data directory and the ports of the demo.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct DemoArgs {
     /// Directory for the servers' data and logs. The next start uses the same data.
     #[arg(long, value_name = "DIR", default_value = "demo-data")]
     data: PathBuf,
@@ -69,7 +69,7 @@ pub struct Args {
 /// Runs the demo. An error before the servers run is one line on standard error and a failing exit code.
 ///
 /// `log` is the log filter for the servers.
-pub fn run(args: Args, lab: EmbeddedLab, log: Option<String>) -> ExitCode {
+pub fn run(args: DemoArgs, lab: EmbeddedLab, log: Option<String>) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return fail(&format!("can't start the async runtime: {error}")),
@@ -94,10 +94,10 @@ fn print(line: &str) {
 
 /// A demo whose servers are running.
 struct Demo {
-    plan: Plan,
+    plan: DemoPlan,
     children: Children,
     controls: Controls,
-    orders: mpsc::Receiver<Order>,
+    orders: mpsc::Receiver<DemoOrder>,
     signals: StopSignals,
     /// Whether the user has been told what to do next.
     is_introduced: bool,
@@ -105,11 +105,11 @@ struct Demo {
 }
 
 /// Checks everything that can be checked, then starts the lab and the servers.
-async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo, String> {
+async fn start(args: DemoArgs, lab: EmbeddedLab, log: Option<String>) -> Result<Demo, String> {
     log.as_deref().map(log_filter).transpose()?;
     let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
     let files = LabFiles::choose(args.lab, lab)?;
-    let mut plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
+    let mut plan = DemoPlan::new(&args.data, args.http, args.client_ports, firsts)?;
     let lock = plan.lock()?;
     plan.check_size()?;
     plan.check_ports()?;
@@ -147,7 +147,7 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
 }
 
 /// Starts to read the event streams of the servers, before they run.
-fn watch_servers(plan: &Plan, collector: Collector) -> Servers {
+fn watch_servers(plan: &DemoPlan, collector: Collector) -> Servers {
     let mut addresses = Vec::new();
     for server in &plan.servers {
         match server.free_admin_address() {
@@ -162,7 +162,7 @@ fn watch_servers(plan: &Plan, collector: Collector) -> Servers {
             }
         }
     }
-    Servers::watch(Given { addresses, members: Some(plan.members()) }, Access::of_demo(), collector)
+    Servers::watch(Given { addresses, members: Some(plan.members()) }, LabAccess::of_demo(), collector)
 }
 
 /// What to try while the demo runs. The znode is sequential, because the data of an earlier start may have one already.
@@ -201,7 +201,7 @@ impl Demo {
         }
     }
 
-    async fn obey(&mut self, (command, reply): Order) {
+    async fn obey(&mut self, (command, reply): DemoOrder) {
         let restarted = if let LabCommand::Restart { server } = command { u16::try_from(server.0).ok() } else { None };
         let result = self.controls.execute(command, &self.plan, &mut self.children).await;
         if let (Ok(()), Some(id)) = (&result, restarted)

@@ -112,14 +112,14 @@ impl ServerPlan {
 
 /// The servers, ports and directories of a demo.
 #[derive(Debug)]
-pub struct Plan {
+pub struct DemoPlan {
     /// Absolute, so that the printed path works in any directory.
     pub data: PathBuf,
     pub http: SocketAddr,
     pub servers: Vec<ServerPlan>,
 }
 
-impl Plan {
+impl DemoPlan {
     /// # Errors
     /// A message if ports overlap or exceed 65535, or if the directory has no absolute path.
     pub fn new(data: &Path, http: SocketAddr, clients: PortRange, firsts: FirstPorts) -> Result<Self, String> {
@@ -406,9 +406,9 @@ mod tests {
     use super::*;
     use std::net::TcpListener;
 
-    fn plan(http: u16, clients: &str, quorum: u16, election: u16) -> Result<Plan, String> {
+    fn plan(http: u16, clients: &str, quorum: u16, election: u16) -> Result<DemoPlan, String> {
         let firsts = FirstPorts { quorum, election, admin: 8081 };
-        Plan::new(Path::new("/tmp/zebu"), local(http), clients.parse()?, firsts)
+        DemoPlan::new(Path::new("/tmp/zebu"), local(http), clients.parse()?, firsts)
     }
 
     #[test]
@@ -473,7 +473,7 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         let of_size = |servers: u16| {
             let firsts = FirstPorts { quorum: 2888, election: 3888, admin: 8081 };
-            Plan::new(data.path(), local(8080), PortRange { first: 1, last: servers }, firsts).unwrap()
+            DemoPlan::new(data.path(), local(8080), PortRange { first: 1, last: servers }, firsts).unwrap()
         };
         assert_eq!(of_size(9).check_size(), Ok(()));
 
@@ -495,7 +495,7 @@ mod tests {
     fn only_the_configuration_of_a_demo_is_overwritten() {
         let data = tempfile::tempdir().unwrap();
         let firsts = FirstPorts { quorum: 2888, election: 3888, admin: 8081 };
-        let plan = Plan::new(data.path(), local(8080), "2181-2183".parse().unwrap(), firsts).unwrap();
+        let plan = DemoPlan::new(data.path(), local(8080), "2181-2183".parse().unwrap(), firsts).unwrap();
         let file = plan.servers[2].config_file();
         plan.write().unwrap();
 
@@ -514,7 +514,7 @@ mod tests {
         let file = std::env::temp_dir().join(format!("zebu-demo-plan-{}.tmp", std::process::id()));
         fs::write(&file, "").unwrap();
         let firsts = FirstPorts { quorum: 2888, election: 3888, admin: 8081 };
-        let plan = Plan::new(&file, local(8080), "2181-2183".parse().unwrap(), firsts);
+        let plan = DemoPlan::new(&file, local(8080), "2181-2183".parse().unwrap(), firsts);
         let reason = plan.unwrap().write().unwrap_err();
         fs::remove_file(&file).unwrap();
         assert!(reason.contains("--data DIR") && !reason.contains('\n'), "{reason}");

@@ -9,7 +9,7 @@ use zebu_client::client::HostPort;
 use zebu_protocol::id::Epoch;
 use zebu_server::support::task;
 
-use super::plan::Plan;
+use super::plan::DemoPlan;
 use crate::client::server_status::{Role, ServerStatus};
 
 /// The user waits for the first leader, so ask more often before there is one.
@@ -48,14 +48,14 @@ pub enum LeaderChange {
 
 impl LeaderWatch {
     /// Watches in a task of its own, until the receiver is dropped.
-    pub fn start(plan: &Plan) -> mpsc::Receiver<LeaderChange> {
+    pub fn start(plan: &DemoPlan) -> mpsc::Receiver<LeaderChange> {
         let mut watch = Self::new(plan);
         let (sender, changes) = mpsc::channel(1);
         task::spawn(async move { while sender.send(watch.next_change().await).await.is_ok() {} });
         changes
     }
 
-    fn new(plan: &Plan) -> Self {
+    fn new(plan: &DemoPlan) -> Self {
         let host = |server: SocketAddr| HostPort { host: server.ip().to_string(), port: server.port() };
         let servers = plan.servers.iter().map(|server| (server.id, host(server.client))).collect();
         Self { servers, known: None, started: Instant::now(), warned: false }

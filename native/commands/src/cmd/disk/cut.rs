@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names::{self, DataFile};
 use zebu_protocol::disk::txn_log::{LogEnd, LogScanner};
 use zebu_protocol::id::Zxid;
-use zebu_protocol::recovery::manifest::State;
+use zebu_protocol::recovery::manifest::FilesState;
 use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::file::has_other_user;
 use zebu_server::store::dir::Folders;
@@ -106,7 +106,7 @@ fn record_cut(path: &Path, after: Zxid, is_member: bool) -> Result<(), FileError
     }
     if is_member {
         let fact = format!("{}: everything after {} was removed by `zebu log cut`", path.display(), show::hex(after));
-        manifest.state = State::Repairing(fact);
+        manifest.state = FilesState::Repairing(fact);
     }
     manifest::write(&folders, &mut manifest)
 }
@@ -226,7 +226,7 @@ fn facts(path: &Path, after: Zxid, plan: &Truncation, copy: Option<&PathBuf>, do
 
 #[cfg(test)]
 mod tests {
-    use super::super::log::{Args, execute};
+    use super::super::log::{LogArgs, execute};
     use super::*;
     use clap::Parser;
     use std::fs;
@@ -234,7 +234,7 @@ mod tests {
     #[derive(Parser)]
     struct Command {
         #[command(flatten)]
-        args: Args,
+        args: LogArgs,
     }
 
     fn run(words: &[&str]) -> (Result<CheckStatus, String>, String) {

@@ -137,9 +137,9 @@ impl Location {
     }
 
     /// Where the server leaves a backup if its files are removed.
-    pub fn rescue_places(&self) -> from_memory::Places {
+    pub fn rescue_places(&self) -> from_memory::BackupDirectories {
         let Folders { snapshots, logs } = &self.folders;
-        from_memory::Places::new(files::folder_of(snapshots), files::folder_of(logs), self.config.as_deref())
+        from_memory::BackupDirectories::new(files::folder_of(snapshots), files::folder_of(logs), self.config.as_deref())
     }
 
     /// Fails if the folders show that the server's snapshots or logs are somewhere else.

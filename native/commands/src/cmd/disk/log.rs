@@ -12,13 +12,13 @@ use zebu_server::store::inspect::LogFacts;
 
 /// Print, check or truncate transaction logs of Zebu or Apache ZooKeeper.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct LogArgs {
     #[command(subcommand)]
-    action: Action,
+    action: LogAction,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Action {
+enum LogAction {
     /// Print transactions, one per line.
     Dump {
         /// Log files, directories with log files, or a server's zoo.cfg.
@@ -73,15 +73,15 @@ enum Action {
 }
 
 /// Runs it.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: LogArgs) -> ExitCode {
     end("log", |out| execute(out, args))
 }
 
-pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Failed> {
+pub(super) fn execute(out: &mut dyn Write, args: LogArgs) -> Result<CheckStatus, Failed> {
     match args.action {
-        Action::Dump { paths, from, to, json } => dump(out, &paths, from, to, json),
-        Action::Verify { paths, json } => verify(out, &paths, json),
-        Action::Cut { path, after, yes, json } => cut::cut(out, &path, after, yes, json),
+        LogAction::Dump { paths, from, to, json } => dump(out, &paths, from, to, json),
+        LogAction::Verify { paths, json } => verify(out, &paths, json),
+        LogAction::Cut { path, after, yes, json } => cut::cut(out, &path, after, yes, json),
     }
 }
 

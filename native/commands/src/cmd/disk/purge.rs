@@ -17,7 +17,7 @@ const KEEP_MIN: usize = 3;
 
 /// Delete old snapshots and the transaction logs that are no longer needed.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct PurgeArgs {
     /// The server's zoo.cfg, or its data directory.
     #[arg(value_name = "ZOO_CFG|DATADIR")]
     dir: PathBuf,
@@ -41,11 +41,11 @@ pub struct Args {
 }
 
 /// Runs it.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: PurgeArgs) -> ExitCode {
     end("purge", |out| execute(out, &args))
 }
 
-pub(super) fn execute(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
+pub(super) fn execute(out: &mut dyn Write, args: &PurgeArgs) -> Result<CheckStatus, Failed> {
     let location = match Location::find(&args.dir, args.log_dir.as_deref()) {
         // `zebu data reset --new` has set its data aside.
         Err(LocationError::New { location, .. }) if args.replaced && location.folders.each().all(Path::exists) => {
@@ -81,7 +81,12 @@ pub(super) fn execute(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, F
     Ok(CheckStatus::Ok)
 }
 
-fn purge_folders(out: &mut dyn Write, args: &Args, folders: &Folders, retain: Option<usize>) -> Result<(), Failed> {
+fn purge_folders(
+    out: &mut dyn Write,
+    args: &PurgeArgs,
+    folders: &Folders,
+    retain: Option<usize>,
+) -> Result<(), Failed> {
     let asked = args.keep.map(|keep| usize::try_from(keep).unwrap_or(usize::MAX));
     let keep = if args.replaced { asked } else { asked.or(retain).or(Some(KEEP_MIN)) };
     let old = keep.map(|keep| purge::plan(&folders.snapshots, &folders.logs, keep)).transpose();
@@ -115,7 +120,7 @@ fn purge_folders(out: &mut dyn Write, args: &Args, folders: &Folders, retain: Op
 
 fn remove_all(
     out: &mut dyn Write,
-    args: &Args,
+    args: &PurgeArgs,
     paths: &[PathBuf],
     remove: fn(&Path) -> Result<(), FileError>,
 ) -> Result<(), Failed> {

@@ -12,13 +12,13 @@ use zebu_server::support::printable::printable;
 
 /// Print, check or compare snapshots of Zebu or Apache ZooKeeper, compressed or not.
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct SnapshotArgs {
     #[command(subcommand)]
-    action: Action,
+    action: SnapshotAction,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Action {
+enum SnapshotAction {
     /// Print the sessions and znodes of a snapshot.
     Dump {
         /// A snapshot file, or - for standard input.
@@ -52,15 +52,15 @@ enum Action {
 }
 
 /// Runs it.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: SnapshotArgs) -> ExitCode {
     end("snapshot", |out| execute(out, args))
 }
 
-pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Failed> {
+pub(super) fn execute(out: &mut dyn Write, args: SnapshotArgs) -> Result<CheckStatus, Failed> {
     match args.action {
-        Action::Dump { path, json } => dump(out, &path, json),
-        Action::Verify { paths, json } => verify(out, &paths, json),
-        Action::Diff { one, other, json } => diff(out, &one, &other, json),
+        SnapshotAction::Dump { path, json } => dump(out, &path, json),
+        SnapshotAction::Verify { paths, json } => verify(out, &paths, json),
+        SnapshotAction::Diff { one, other, json } => diff(out, &one, &other, json),
     }
 }
 

@@ -10,10 +10,10 @@ use zebu_protocol::id::Zxid;
 
 #[derive(Parser)]
 enum Command {
-    Log(log::Args),
-    Snapshot(snapshot::Args),
-    Data(data::Args),
-    Purge(purge::Args),
+    Log(log::LogArgs),
+    Snapshot(snapshot::SnapshotArgs),
+    Data(data::DataArgs),
+    Purge(purge::PurgeArgs),
 }
 
 /// Runs a command line and returns its result and its output.

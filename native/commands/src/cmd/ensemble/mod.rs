@@ -42,7 +42,7 @@ Each line of standard input is a request. The answer is such a line again, or {\
 The servers also stop, and their data is deleted, when the input is closed or the parent process ends.
 
 Without --log, only errors and warnings about the settings are logged.")]
-pub struct Args {
+pub struct EnsembleArgs {
     /// Number of voting servers. One is a standalone server.
     #[arg(default_value_t = 3)]
     voters: usize,
@@ -83,7 +83,7 @@ enum EarlyEnd {
 }
 
 /// Runs the servers until they are no longer needed. `log` is the log filter of the command line.
-pub fn run(args: Args, log: Option<&str>) -> ExitCode {
+pub fn run(args: EnsembleArgs, log: Option<&str>) -> ExitCode {
     match start_log(log, DEFAULT_LOG).map_err(EarlyEnd::Console).and_then(|()| serve(args)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -94,7 +94,7 @@ pub fn run(args: Args, log: Option<&str>) -> ExitCode {
 }
 
 /// The servers are controlled from another thread, so that nothing keeps this one from ending the process.
-fn serve(args: Args) -> Result<(), EarlyEnd> {
+fn serve(args: EnsembleArgs) -> Result<(), EarlyEnd> {
     let user = User::find(args.owner)?;
     if !user.is_running() {
         return Err(EarlyEnd::NoUser(args.owner.map_or("the parent process".into(), |pid| format!("process {pid}"))));
@@ -119,7 +119,7 @@ fn serve(args: Args) -> Result<(), EarlyEnd> {
     if control.is_finished() { control.join().map_err(|_| EarlyEnd::Panicked)? } else { Ok(()) }
 }
 
-fn builder(args: &Args) -> EnsembleBuilder {
+fn builder(args: &EnsembleArgs) -> EnsembleBuilder {
     let builder = EnsembleBuilder::new(args.voters).observers(args.observers);
     let builder = if args.tls { builder.tls() } else { builder };
     args.settings.iter().fold(builder, |builder, (key, value)| builder.setting(key, value))

@@ -1,7 +1,7 @@
 //! The options that change a deployment, mostly in what `zoo.cfg` can't say.
 
 use super::error::Error;
-use super::values::{self, Distance, Placement};
+use super::values::{self, Distance, SitePlacement};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, DeploymentError, Location, RoundTrip, Site};
 use zebu_scenario_file::import::{CLIENTS_PER_SERVER, Import, Remark};
@@ -10,7 +10,7 @@ use zebu_scenario_file::import::{CLIENTS_PER_SERVER, Import, Remark};
 pub struct Changes {
     /// A site and its servers, such as east=1,2. Repeat it until each server has a site.
     #[arg(long = "site", value_name = "NAME=IDS", value_parser = values::placement)]
-    sites: Vec<Placement>,
+    sites: Vec<SitePlacement>,
     /// The number of clients in a site. Can be repeated.
     #[arg(long, value_name = "SITE=N", value_parser = values::clients)]
     clients: Vec<Site>,
@@ -108,7 +108,7 @@ impl Changes {
         }
 
         // A site without servers is only listed for its clients.
-        let site = |Placement { site, servers }: &Placement| Site {
+        let site = |SitePlacement { site, servers }: &SitePlacement| Site {
             name: site.clone(),
             clients: CLIENTS_PER_SERVER * servers.len().max(1) as u32,
         };

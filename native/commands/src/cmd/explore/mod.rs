@@ -20,7 +20,7 @@ use requirements::Requirements;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use values::Faults;
-use zebu_core::explore::{Exploration, Options};
+use zebu_core::explore::{Exploration, ReportOptions};
 use zebu_scenario_file::import::{Import, Remark};
 use zebu_server::support::printable::printable;
 
@@ -45,7 +45,7 @@ Examples:
 /// Try every failure of a deployment.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct Args {
+pub struct ExploreArgs {
     /// A zoo.cfg, a deployment or scenario in JSON, or one-site, two-sites, tie-breaker or three-regions.
     #[arg(value_name = "FILE|PRESET")]
     first: PathBuf,
@@ -63,7 +63,7 @@ pub struct Args {
     #[arg(long)]
     pairs: bool,
     /// The least number of runs of each failure. Each possible leader gets as many as the others.
-    #[arg(long, value_name = "N", default_value_t = Options::default().seeds)]
+    #[arg(long, value_name = "N", default_value_t = ReportOptions::default().seeds)]
     seeds: u32,
     /// How much longer a slow disk takes for a sync [default: 1s]
     #[arg(long, value_name = "TIME", value_parser = values::millis)]
@@ -75,7 +75,7 @@ pub struct Args {
     #[arg(long, value_name = "TIME", value_parser = values::millis)]
     pause: Option<u32>,
     /// The share of packets that a lossy link loses.
-    #[arg(long, value_name = "PERCENT", default_value_t = Options::default().loss_percent)]
+    #[arg(long, value_name = "PERCENT", default_value_t = ReportOptions::default().loss_percent)]
     packet_loss: u32,
     /// Print the report as JSON.
     #[arg(long)]
@@ -96,7 +96,7 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, build: Build) -> ExitCode {
+pub fn run(args: &ExploreArgs, build: Build) -> ExitCode {
     let result = if args.print_deployment { print_deployment(args, build) } else { print_reports(args, build) };
     result.unwrap_or_else(|error| {
         say_error!("zebu explore: {}", printable(&error.to_string()));
@@ -104,7 +104,7 @@ pub fn run(args: &Args, build: Build) -> ExitCode {
     })
 }
 
-fn print_deployment(args: &Args, build: Build) -> Result<ExitCode, Error> {
+fn print_deployment(args: &ExploreArgs, build: Build) -> Result<ExitCode, Error> {
     let Import { deployment, remarks } = read(&args.first, args, build).map_err(|error| error.about(&args.first))?;
     for remark in remarks {
         say_error!("zebu explore: {remark}");
@@ -114,7 +114,7 @@ fn print_deployment(args: &Args, build: Build) -> Result<ExitCode, Error> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn print_reports(args: &Args, build: Build) -> Result<ExitCode, Error> {
+fn print_reports(args: &ExploreArgs, build: Build) -> Result<ExitCode, Error> {
     args.requirements.check_are_tried(!args.faults.is_empty())?;
 
     // A mistake in the second file must not wait for the first report.
@@ -139,17 +139,17 @@ fn print_reports(args: &Args, build: Build) -> Result<ExitCode, Error> {
     Ok(if assessments.iter().all(Assessment::has_passed) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn read(path: &Path, args: &Args, build: Build) -> Result<Import, Error> {
+fn read(path: &Path, args: &ExploreArgs, build: Build) -> Result<Import, Error> {
     let mut import = source::read(path, build)?;
     args.changes.apply(&mut import)?;
     import.deployment.validate()?;
     Ok(import)
 }
 
-fn plan(path: &Path, args: &Args, build: Build) -> Result<(Exploration, Vec<Remark>), Error> {
+fn plan(path: &Path, args: &ExploreArgs, build: Build) -> Result<(Exploration, Vec<Remark>), Error> {
     let Import { deployment, remarks } = read(path, args, build)?;
 
-    let mut options = Options::default();
+    let mut options = ReportOptions::default();
     options.seeds = args.seeds;
     options.pairs = args.pairs || args.requirements.need_pairs();
     options.maintenance = args.maintenance || args.requirements.need_maintenance();

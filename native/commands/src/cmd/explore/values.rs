@@ -12,7 +12,7 @@ pub type Faults = Vec<FaultSpec>;
 
 /// The value of `--site`.
 #[derive(Clone, Debug)]
-pub struct Placement {
+pub struct SitePlacement {
     pub site: String,
     pub servers: Vec<ServerId>,
 }
@@ -55,12 +55,12 @@ pub fn time(us: impl Into<u64>) -> String {
     }
 }
 
-pub fn placement(text: &str) -> Result<Placement, ValueError> {
+pub fn placement(text: &str) -> Result<SitePlacement, ValueError> {
     const WRONG: ValueError = ValueError::Expected("a name and server ids, such as east=1,2");
     let (site, ids) = text.rsplit_once('=').ok_or(WRONG)?;
     let ids = ids.split([',', ':', ' ']).filter(|id| !id.is_empty());
     let servers = ids.map(|id| id.parse().map(ServerId).map_err(|_| WRONG)).collect::<Result<_, _>>()?;
-    Ok(Placement { site: site.trim().into(), servers })
+    Ok(SitePlacement { site: site.trim().into(), servers })
 }
 
 pub fn clients(text: &str) -> Result<Site, ValueError> {

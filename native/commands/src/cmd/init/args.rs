@@ -6,7 +6,7 @@ use std::path::PathBuf;
 /// Arguments of `zebu init`.
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = AFTER_HELP, group = clap::ArgGroup::new("ensemble").args(["servers", "join"]))]
-pub struct Args {
+pub struct InitArgs {
     /// Directory for zoo.cfg and the secrets. Missing directories are created.
     #[arg(value_name = "DIR")]
     pub(super) dir: PathBuf,

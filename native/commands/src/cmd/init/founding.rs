@@ -1,6 +1,6 @@
 //! The members, settings and secrets of a new ensemble, or of a new standalone server.
 
-use super::args::Args;
+use super::args::InitArgs;
 use super::error::InitError;
 use crate::client::login::Login;
 use crate::setup::join_file::JoinFile;
@@ -22,7 +22,7 @@ const QUORUM_PORTS: &str = "2888:3888";
 const OPERATOR: &str = "operator";
 
 /// What each of the servers gets. The first one also takes it from here.
-pub fn join_file(args: &Args) -> Result<JoinFile, InitError> {
+pub fn join_file(args: &InitArgs) -> Result<JoinFile, InitError> {
     let servers = servers(&args.servers)?;
     check_id(args, servers.len())?;
     if !args.secure && old_secret(args, names::AUTHORITY).is_some() {
@@ -71,7 +71,7 @@ fn server(word: &str) -> Result<ServerLine, InitError> {
     }
 }
 
-fn check_id(args: &Args, count: usize) -> Result<(), InitError> {
+fn check_id(args: &InitArgs, count: usize) -> Result<(), InitError> {
     match args.id {
         Some(id) if !(1..=count).contains(&id) => Err(InitError::IdNotListed { id, count }),
         // The same command on each host must not give each its own secrets.
@@ -90,7 +90,7 @@ fn lines(servers: &[ServerLine]) -> String {
 }
 
 /// The text of `zoo.cfg`. The empty values are set later.
-fn settings(args: &Args) -> ConfigText {
+fn settings(args: &InitArgs) -> ConfigText {
     let mut text = ConfigText::new(include_bytes!("templates/data.cfg"));
     text.append(if args.secure { include_str!("templates/secure.cfg") } else { include_str!("templates/plain.cfg") });
     text.append(include_str!("templates/common.cfg"));
@@ -105,7 +105,7 @@ fn password() -> Result<String, InitError> {
     Ok(Base64UrlUnpadded::encode_string(&bytes))
 }
 
-fn add_operator(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
+fn add_operator(join: &mut JoinFile, args: &InitArgs) -> Result<(), InitError> {
     let login = match old_login_file(args) {
         Some(file) => Login::read(&file)?.digest().ok_or(InitError::OldLogin(file))?.to_string(),
         None => format!("{OPERATOR}:{}", password()?),
@@ -116,7 +116,7 @@ fn add_operator(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
 }
 
 /// The login that stays, since other machines may have a copy of it.
-fn old_login_file(args: &Args) -> Option<PathBuf> {
+fn old_login_file(args: &InitArgs) -> Option<PathBuf> {
     if let Some(dir) = &args.secrets_from {
         return Some(dir.join(names::OPERATOR_LOGIN));
     }
@@ -125,12 +125,12 @@ fn old_login_file(args: &Args) -> Option<PathBuf> {
 }
 
 /// A file of --secrets-from, if that has it.
-fn old_secret(args: &Args, name: &str) -> Option<PathBuf> {
+fn old_secret(args: &InitArgs, name: &str) -> Option<PathBuf> {
     let file = args.secrets_from.as_ref()?.join(name);
     if file.exists() { Some(file) } else { None }
 }
 
-fn add_session_secret(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
+fn add_session_secret(join: &mut JoinFile, args: &InitArgs) -> Result<(), InitError> {
     // Like the login, a secret that is in the directory stays.
     let present = Some(args.dir.join(names::SESSION_SECRET));
     let present = present.filter(|file| file.exists() && !args.replace && !args.new_session_secret);
@@ -152,7 +152,7 @@ fn add_session_secret(join: &mut JoinFile, args: &Args) -> Result<(), InitError>
     Ok(())
 }
 
-fn add_authority(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
+fn add_authority(join: &mut JoinFile, args: &InitArgs) -> Result<(), InitError> {
     if let Some(key) = old_secret(args, names::AUTHORITY_KEY) {
         join.files.insert(names::AUTHORITY_KEY.into(), read(&key)?);
     }

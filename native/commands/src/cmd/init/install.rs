@@ -5,7 +5,7 @@
 
 use super::error::InitError;
 use super::place::{Before, Place, UNFINISHED};
-use super::plan::Plan;
+use super::plan::InitPlan;
 use crate::setup::files::{Readers, write};
 use crate::setup::join_file::JoinFile;
 use crate::setup::{member_lists, names};
@@ -35,7 +35,7 @@ struct NewFile {
 }
 
 /// Returns a line for each change.
-pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
+pub fn install(plan: &InitPlan, place: &Place) -> Result<Vec<String>, InitError> {
     let new_files = new_files(plan, place);
     // The operator may have put a file where it belongs, such as the authority's certificate.
     let is_in_the_way = |file: &&NewFile| {
@@ -77,7 +77,7 @@ fn is_join_file(path: &Path) -> bool {
 }
 
 /// All files except `zoo.cfg`.
-fn new_files(plan: &Plan, place: &Place) -> Vec<NewFile> {
+fn new_files(plan: &InitPlan, place: &Place) -> Vec<NewFile> {
     let mut all = Vec::new();
     if let Some(own) = &plan.own {
         let content = format!("{}\n", own.id).into();
@@ -95,7 +95,7 @@ fn new_files(plan: &Plan, place: &Place) -> Vec<NewFile> {
 }
 
 /// The settings of another server may contain passwords, and a file that is replaced may get some later.
-fn config_readers(plan: &Plan, place: &Place) -> Readers {
+fn config_readers(plan: &InitPlan, place: &Place) -> Readers {
     if plan.is_founder() && place.before == Before::Nothing { Readers::Everybody } else { Readers::Group }
 }
 
@@ -108,7 +108,7 @@ fn create_directories(place: &Place, owned_like: &Path) -> Result<(), FileError>
 }
 
 /// Moves the files of the old configuration into a new directory. A file stays if the new one names it.
-fn set_aside(plan: &Plan, place: &Place, new_config: &str) -> Result<Option<String>, FileError> {
+fn set_aside(plan: &InitPlan, place: &Place, new_config: &str) -> Result<Option<String>, FileError> {
     let is_old = |name: &str, path: &Path| {
         let is_config = name.starts_with(names::CONFIG) && name != UNFINISHED;
         let is_unused = EARLIER_FILES.contains(&name) && !new_config.contains(&*path.to_string_lossy());

@@ -14,13 +14,13 @@ mod predecessor;
 #[cfg(test)]
 mod tests;
 
-pub use args::Args;
+pub use args::InitArgs;
 
 use crate::output::{say, say_error};
 use crate::setup::join_file::JoinFile;
 use error::InitError;
 use place::Place;
-use plan::Plan;
+use plan::InitPlan;
 use predecessor::Predecessor;
 use std::path::Path;
 use std::process::ExitCode;
@@ -29,15 +29,15 @@ use zebu_server::support::user_file::{self, SizeLimit};
 
 /// What was done.
 #[derive(Debug)]
-struct Report {
+struct InitReport {
     text: String,
     warnings: Vec<String>,
 }
 
 /// Runs it.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &InitArgs) -> ExitCode {
     match execute(args) {
-        Ok(Report { text, warnings }) => {
+        Ok(InitReport { text, warnings }) => {
             for warning in warnings {
                 say_error!("zebu init: warning: {warning}");
             }
@@ -51,13 +51,13 @@ pub fn run(args: &Args) -> ExitCode {
     }
 }
 
-fn execute(args: &Args) -> Result<Report, InitError> {
+fn execute(args: &InitArgs) -> Result<InitReport, InitError> {
     let shared = match &args.join {
         Some(file) => read_join_file(file)?,
         None => founding::join_file(args)?,
     };
     let place = Place::find(args)?;
-    let mut plan = Plan::new(args, shared, &Predecessor::of(args, &place))?;
+    let mut plan = InitPlan::new(args, shared, &Predecessor::of(args, &place))?;
     // Without files from elsewhere nothing can be wrong, and no temporary directory is needed.
     if args.join.is_some() || args.secure {
         plan.try_out(args, &place.dir)?;
@@ -65,7 +65,7 @@ fn execute(args: &Args) -> Result<Report, InitError> {
 
     let changes = install::install(&plan, &place)?;
     let text = format!("{}\n\n{}", changes.join("\n"), next_steps::lines(&plan, &place).join("\n"));
-    Ok(Report { text, warnings: plan.warnings })
+    Ok(InitReport { text, warnings: plan.warnings })
 }
 
 fn read_join_file(path: &Path) -> Result<JoinFile, InitError> {

@@ -2,7 +2,7 @@
 
 use super::own_member::OwnMember;
 use super::place::{Before, Place};
-use super::plan::Plan;
+use super::plan::InitPlan;
 use crate::client::route::DEFAULT_DIR;
 use crate::setup::names;
 use std::path::Path;
@@ -12,7 +12,7 @@ use zebu_server::platform::user::shell_word;
 /// The only directory for data in which the package's service may write.
 const PACKAGE_DATA_DIR: &str = "/var/lib/zebu";
 
-pub fn lines(plan: &Plan, place: &Place) -> Vec<String> {
+pub fn lines(plan: &InitPlan, place: &Place) -> Vec<String> {
     let mut lines = remarks(plan, place);
     let config = word(&place.dir.join(names::CONFIG));
     let is_package = place.dir == Path::new(DEFAULT_DIR) && Path::new(PACKAGE_DATA_DIR).exists();
@@ -46,7 +46,7 @@ pub fn lines(plan: &Plan, place: &Place) -> Vec<String> {
     lines
 }
 
-fn remarks(plan: &Plan, place: &Place) -> Vec<String> {
+fn remarks(plan: &InitPlan, place: &Place) -> Vec<String> {
     let mut lines = Vec::new();
     for key in ["clientPort", "secureClientPort"] {
         lines.extend(plan.setup.settings.get(key).map(|port| format!("Clients connect to port {port}.")));
@@ -78,7 +78,7 @@ fn remarks(plan: &Plan, place: &Place) -> Vec<String> {
     lines
 }
 
-fn for_the_others(own: &OwnMember, plan: &Plan, place: &Place) -> Vec<String> {
+fn for_the_others(own: &OwnMember, plan: &InitPlan, place: &Place) -> Vec<String> {
     let file = place.dir.join(names::JOIN_FILE);
     let needs_certificate = plan.setup.has_tls() && !plan.setup.files.contains_key(names::AUTHORITY_KEY);
     let certificate = if needs_certificate { " --cert FILE --key FILE" } else { "" };

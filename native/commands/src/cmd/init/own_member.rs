@@ -1,6 +1,6 @@
 //! Which member this server is, and which ports it gets.
 
-use super::args::Args;
+use super::args::InitArgs;
 use super::error::InitError;
 use crate::setup::join_file::JoinFile;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ pub struct OwnMember {
 
 impl OwnMember {
     /// `None` for a standalone server.
-    pub fn find(args: &Args, join: &JoinFile) -> Result<Option<OwnMember>, InitError> {
+    pub fn find(args: &InitArgs, join: &JoinFile) -> Result<Option<OwnMember>, InitError> {
         if join.members.is_empty() {
             return Ok(None);
         }
@@ -101,7 +101,7 @@ fn listed_port(own: Option<&OwnMember>) -> Option<u16> {
 }
 
 /// Refuses the ports of a join file on a host where another member probably has them.
-pub fn require_own_ports(settings: &ConfigText, args: &Args, own: Option<&OwnMember>) -> Result<(), InitError> {
+pub fn require_own_ports(settings: &ConfigText, args: &InitArgs, own: Option<&OwnMember>) -> Result<(), InitError> {
     let Some(neighbour) = own.and_then(OwnMember::neighbour) else { return Ok(()) };
     if args.join.is_none() {
         return Ok(());
@@ -119,7 +119,7 @@ pub fn require_own_ports(settings: &ConfigText, args: &Args, own: Option<&OwnMem
 }
 
 /// Puts this server's ports into the settings, and checks that it can open them all.
-pub fn set_ports(settings: &mut ConfigText, args: &Args, own: Option<&OwnMember>) -> Result<(), InitError> {
+pub fn set_ports(settings: &mut ConfigText, args: &InitArgs, own: Option<&OwnMember>) -> Result<(), InitError> {
     if let Some(port) = args.admin_port {
         settings.set("admin.serverPort", &port.to_string());
     }

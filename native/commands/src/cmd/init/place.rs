@@ -1,6 +1,6 @@
 //! The directories of the server, and what they have already.
 
-use super::args::Args;
+use super::args::InitArgs;
 use super::error::InitError;
 use crate::setup::names;
 use std::io;
@@ -57,7 +57,7 @@ pub enum Before {
 
 impl Place {
     /// Finds the directories, and checks that a new server may use them.
-    pub fn find(args: &Args) -> Result<Place, InitError> {
+    pub fn find(args: &InitArgs) -> Result<Place, InitError> {
         let dir = absolute(&args.dir)?;
         let (before, old) = old_config(&dir, args.replace)?;
         let choose = |given: &Option<PathBuf>, key: &str| {
@@ -87,7 +87,7 @@ impl Place {
     }
 
     /// Data that has no configuration may get any. But data of one ensemble must not end up in another.
-    fn may_keep_data(&self, args: &Args) -> bool {
+    fn may_keep_data(&self, args: &InitArgs) -> bool {
         match self.before {
             Before::Nothing => args.join.is_none(),
             Before::Sample => args.join.is_none() && args.servers.is_empty(),

@@ -1,6 +1,6 @@
 //! The files of this server. They are made and tried before anything is written to its directories.
 
-use super::args::Args;
+use super::args::InitArgs;
 use super::error::InitError;
 use super::own_member::{OwnMember, require_own_ports, set_ports};
 use super::place::absolute;
@@ -20,7 +20,7 @@ use zebu_server::tls::Authority;
 const UNSHARED_KEYS: [&str; 3] = ["recording.dir", "audit.file", "metricsProvider.httpPort"];
 
 /// See the [module](self).
-pub struct Plan {
+pub struct InitPlan {
     /// The shared settings and files, with what only this server has.
     pub setup: JoinFile,
     /// `None` for a standalone server.
@@ -28,11 +28,11 @@ pub struct Plan {
     pub warnings: Vec<String>,
 }
 
-impl Plan {
+impl InitPlan {
     /// Makes the files of one server from what all of them share.
-    pub fn new(args: &Args, shared: JoinFile, predecessor: &Predecessor) -> Result<Plan, InitError> {
+    pub fn new(args: &InitArgs, shared: JoinFile, predecessor: &Predecessor) -> Result<InitPlan, InitError> {
         let own = OwnMember::find(args, &shared)?;
-        let mut plan = Plan { setup: shared, own, warnings: Vec::new() };
+        let mut plan = InitPlan { setup: shared, own, warnings: Vec::new() };
         predecessor.keep_ports(&mut plan.setup.settings);
         if !predecessor.has_ports() {
             require_own_ports(&plan.setup.settings, args, plan.own.as_ref())?;
@@ -104,7 +104,7 @@ impl Plan {
         }
     }
 
-    fn add_key_store(&mut self, args: &Args, predecessor: &Predecessor) -> Result<(), InitError> {
+    fn add_key_store(&mut self, args: &InitArgs, predecessor: &Predecessor) -> Result<(), InitError> {
         let flags = &args.certificate;
         if !self.setup.has_tls() {
             let has_flags = flags.cert.is_some() || !flags.host_name.is_empty();
@@ -165,7 +165,7 @@ impl Plan {
     }
 
     /// Loads the files as a server would. Messages name them as they would be in `dir`.
-    pub fn try_out(&mut self, args: &Args, dir: &Path) -> Result<(), InitError> {
+    pub fn try_out(&mut self, args: &InitArgs, dir: &Path) -> Result<(), InitError> {
         let copy = self.temporary_copy()?;
         let write = |name: &str, content: &[u8]| files::write(&copy.path().join(name), content, Readers::Owner, None);
         write(names::CONFIG, &self.config(copy.path(), copy.path(), None))?;

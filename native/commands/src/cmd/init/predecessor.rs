@@ -1,6 +1,6 @@
 //! What a server that joins with `--replace` takes over from the configuration that its host had.
 
-use super::args::Args;
+use super::args::InitArgs;
 use super::place::{Before, Place};
 use crate::setup::join_file::JoinFile;
 use crate::setup::names;
@@ -31,7 +31,7 @@ pub struct Predecessor {
 
 impl Predecessor {
     /// It is empty unless the operator replaces a member's configuration.
-    pub fn of(args: &Args, place: &Place) -> Predecessor {
+    pub fn of(args: &InitArgs, place: &Place) -> Predecessor {
         let (Some(_), Before::Unwanted, Some(old)) = (&args.join, place.before, &place.old_config) else {
             return Predecessor::default();
         };

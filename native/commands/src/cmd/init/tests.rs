@@ -8,7 +8,7 @@ use zebu_server::config_file::ZooCfg;
 #[derive(Parser)]
 struct Line {
     #[command(flatten)]
-    args: Args,
+    args: InitArgs,
 }
 
 const THREE: &str = "--servers 192.0.2.1,192.0.2.2,192.0.2.3";

@@ -4,11 +4,11 @@ use super::changer::{Changer, error_for, require_real_hosts};
 use super::error::MemberError;
 use super::former::FormerMembers;
 use super::join_output::{JoinOutput, default_path};
-use super::name::{Address, InvalidAddress, Name};
+use super::name::{Address, InvalidAddress, MemberName};
 use super::new_line::{self, Wish};
 use super::next_steps::{Setup, is_in_default_dir, promotion};
 use super::own_line;
-use super::report::{Report, titled};
+use super::report::{MemberReport, titled};
 use super::survey::{Survey, hides_addresses};
 use super::{hosts, standalone};
 use crate::client::route::{Route, Who};
@@ -27,7 +27,7 @@ use zebu_server::support::user_file;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]
-pub struct Args {
+pub struct MemberAddArgs {
     /// The host of the server. Without ports, it gets those of the other members.
     #[arg(value_name = "HOST[:QUORUMPORT:ELECTIONPORT]")]
     host: Newcomer,
@@ -48,7 +48,7 @@ pub struct Args {
 /// A name, perhaps with `;PORT`.
 #[derive(Clone, Debug)]
 struct Newcomer {
-    name: Name,
+    name: MemberName,
     client_port: Option<u16>,
 }
 
@@ -64,7 +64,7 @@ impl FromStr for Newcomer {
 }
 
 /// The line that a server will have.
-struct Plan {
+struct PlannedLine {
     id: ServerId,
     line: ServerLine,
     kind: PlanKind,
@@ -89,8 +89,8 @@ struct Outsiders {
 }
 
 /// What the command has done, or would do in a dry run.
-struct Outcome {
-    plan: Plan,
+struct AddOutcome {
+    plan: PlannedLine,
     before: Ensemble,
     after: Ensemble,
     /// `None` if nobody needs a join file.
@@ -105,13 +105,13 @@ struct Handover {
     output: JoinOutput,
 }
 
-impl Args {
+impl MemberAddArgs {
     pub fn prints_join_file(&self) -> bool {
         self.output.as_deref().is_some_and(user_file::is_dash)
     }
 
     /// Whether the server just goes on with the files that it has.
-    fn needs_no_setup(&self, plan: &Plan, cfg: &ZooCfg, is_running: bool) -> bool {
+    fn needs_no_setup(&self, plan: &PlannedLine, cfg: &ZooCfg, is_running: bool) -> bool {
         if self.may_move {
             return is_running || plan.id == cfg.id;
         }
@@ -122,7 +122,7 @@ impl Args {
         &self,
         cfg: &ZooCfg,
         members: &Ensemble,
-        plan: &Plan,
+        plan: &PlannedLine,
         is_running: bool,
     ) -> Result<Option<Handover>, MemberError> {
         require_real_hosts(members)?;
@@ -138,8 +138,8 @@ impl Args {
 
     fn wish<'a>(&self, host: &'a str, cfg: &ZooCfg) -> Wish<'a> {
         let ports = match &self.host.name {
-            Name::Id(_) => None,
-            Name::Address(address) => address.ports,
+            MemberName::Id(_) => None,
+            MemberName::Address(address) => address.ports,
         };
         let has_only_tls = cfg.client_port.is_none();
         Wish { host, ports, client_port: self.client_port(), has_only_tls }
@@ -151,14 +151,14 @@ impl Args {
 
     fn address(&self) -> Result<&Address, MemberError> {
         match &self.host.name {
-            Name::Address(address) => Ok(address),
-            name @ Name::Id(_) => Err(MemberError::NoMember(name.to_string())),
+            MemberName::Address(address) => Ok(address),
+            name @ MemberName::Id(_) => Err(MemberError::NoMember(name.to_string())),
         }
     }
 
     /// The given host, or that of the given id if the growing server lists it already.
     fn newcomer_host(&self, cfg: &ZooCfg) -> Result<String, MemberError> {
-        if let Name::Id(id) = &self.host.name
+        if let MemberName::Id(id) = &self.host.name
             && !cfg.standalone
             && let Some(line) = lines_of(&cfg.ensemble).remove(id)
         {
@@ -168,44 +168,49 @@ impl Args {
     }
 
     /// The plan for a server that is among `members`; `None` if it isn't.
-    async fn plan_for_member(&self, members: &Ensemble, cfg: &ZooCfg) -> Result<Option<Plan>, MemberError> {
+    async fn plan_for_member(&self, members: &Ensemble, cfg: &ZooCfg) -> Result<Option<PlannedLine>, MemberError> {
         let id = match (&self.host.name, self.id) {
-            (Name::Id(_), Some(_)) => return Err(MemberError::IdWithoutHost),
-            (Name::Address(_), Some(id)) => Some(ServerId(id)),
+            (MemberName::Id(_), Some(_)) => return Err(MemberError::IdWithoutHost),
+            (MemberName::Address(_), Some(id)) => Some(ServerId(id)),
             (name, None) => name.find(members).await?,
         };
         let Some(id) = id else { return Ok(None) };
         let Some(listed) = lines_of(members).remove(&id) else { return Ok(None) };
 
         let host = match &self.host.name {
-            Name::Id(_) => &listed.host,
-            Name::Address(address) => &address.host,
+            MemberName::Id(_) => &listed.host,
+            MemberName::Address(address) => &address.host,
         };
         let line = self.wish(host, cfg).applied_to(listed.clone());
         if line == listed {
-            return Ok(Some(Plan { id, line, kind: PlanKind::Listed }));
+            return Ok(Some(PlannedLine { id, line, kind: PlanKind::Listed }));
         }
         if !self.may_move {
             let line = members.member(id).map_or_default(ToString::to_string);
             return Err(MemberError::NeedsMove { member: titled(members, id), line });
         }
-        Ok(Some(Plan { id, line, kind: PlanKind::Moved }))
+        Ok(Some(PlannedLine { id, line, kind: PlanKind::Moved }))
     }
 
     /// The plan for a server that is not among `members`.
-    async fn plan_for_other(&self, members: &Ensemble, cfg: &ZooCfg, others: &Outsiders) -> Result<Plan, MemberError> {
+    async fn plan_for_other(
+        &self,
+        members: &Ensemble,
+        cfg: &ZooCfg,
+        others: &Outsiders,
+    ) -> Result<PlannedLine, MemberError> {
         let wanted = self.id.map(ServerId);
         if let Some((id, mut line)) = others.former.returning(&self.host.name, members).await
             && wanted.is_none_or(|wanted| wanted == id)
         {
             line.kind = MemberKind::Observer;
             let host = self.address().map_or(line.host.clone(), |address| address.host.clone());
-            return Ok(Plan { id, line: self.wish(&host, cfg).applied_to(line), kind: PlanKind::Returning });
+            return Ok(PlannedLine { id, line: self.wish(&host, cfg).applied_to(line), kind: PlanKind::Returning });
         }
 
         let line = self.wish(&self.address()?.host, cfg).like_members(members);
         let id = wanted.or_else(|| others.free_id(members)).ok_or(MemberError::NoFreeId)?;
-        Ok(Plan { id, line, kind: PlanKind::New })
+        Ok(PlannedLine { id, line, kind: PlanKind::New })
     }
 
     /// The checked plan.
@@ -215,7 +220,7 @@ impl Args {
         cfg: &ZooCfg,
         outsiders: &Outsiders,
         survey: &Survey,
-    ) -> Result<Plan, MemberError> {
+    ) -> Result<PlannedLine, MemberError> {
         let plan = match self.plan_for_member(members, cfg).await? {
             Some(plan) if plan.kind == PlanKind::Listed => return Ok(plan),
             Some(plan) => plan,
@@ -231,7 +236,7 @@ impl Args {
     }
 }
 
-impl Plan {
+impl PlannedLine {
     fn change(&self) -> Change {
         let id = self.id;
         let address = self.line.to_string();
@@ -259,7 +264,7 @@ fn free_id(members: &Ensemble, busy: &[ServerId]) -> Option<ServerId> {
     candidates.map(ServerId).find(|id| members.member(*id).is_none() && !busy.contains(id))
 }
 
-pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, MemberError> {
+pub async fn run(args: &MemberAddArgs, mut changer: Changer<'_>) -> Result<MemberReport, MemberError> {
     let cfg = model_config(changer.route)?;
     let survey = Survey::take(changer.route).await;
     let is_growing = standalone::is_growing(&cfg, &survey);
@@ -274,7 +279,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
 
     keep_client_port(&mut outcome, &survey, changer.route);
 
-    let mut report = Report::of_change(&outcome.before, &outcome.after, changer.flags.dry_run);
+    let mut report = MemberReport::of_change(&outcome.before, &outcome.after, changer.flags.dry_run);
     report.set("id", outcome.plan.id.0.into());
     report.set("needsRestart", is_growing.into());
     report.say(headline(&outcome, changer.flags.dry_run));
@@ -320,7 +325,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
 }
 
 /// Clients know a member by its own port, which may differ from that of the member that writes the join file.
-fn keep_client_port(outcome: &mut Outcome, survey: &Survey, route: &Route) {
+fn keep_client_port(outcome: &mut AddOutcome, survey: &Survey, route: &Route) {
     let (Some(handover), Some(address)) = (&mut outcome.handover, survey.client_address(outcome.plan.id)) else {
         return;
     };
@@ -331,7 +336,7 @@ fn keep_client_port(outcome: &mut Outcome, survey: &Survey, route: &Route) {
 }
 
 /// Gets a wanted client port to the server if its line doesn't have it. Only a port for TLS is left out there.
-fn pass_on_unlisted_port(report: &mut Report, outcome: &mut Outcome, port: u16) {
+fn pass_on_unlisted_port(report: &mut MemberReport, outcome: &mut AddOutcome, port: u16) {
     if outcome.plan.line.clients_text().is_some() {
         return;
     }
@@ -365,26 +370,26 @@ fn model_config(route: &Route) -> Result<ZooCfg, MemberError> {
 
 /// For a server that is listed as it is wanted. That needs no quorum, since a lost machine may be what the quorum lacks.
 async fn only_write_file(
-    args: &Args,
+    args: &MemberAddArgs,
     cfg: &ZooCfg,
     changer: &Changer<'_>,
     survey: &Survey,
-) -> Result<Option<Outcome>, MemberError> {
+) -> Result<Option<AddOutcome>, MemberError> {
     let known = survey.members().unwrap_or(&cfg.ensemble);
     if hides_addresses(known) {
         return Ok(None);
     }
     let members = changer.with_real_hosts(known.clone(), survey).await;
-    let Some(plan @ Plan { kind: PlanKind::Listed, .. }) = args.plan_for_member(&members, cfg).await? else {
+    let Some(plan @ PlannedLine { kind: PlanKind::Listed, .. }) = args.plan_for_member(&members, cfg).await? else {
         return Ok(None);
     };
 
     let is_running = survey.runs(plan.id);
     let handover = args.handover(cfg, &members, &plan, is_running)?;
-    Ok(Some(Outcome { plan, before: members.clone(), after: members, handover, is_running }))
+    Ok(Some(AddOutcome { plan, before: members.clone(), after: members, handover, is_running }))
 }
 
-async fn reconfigure(args: &Args, cfg: &ZooCfg, changer: &mut Changer<'_>) -> Result<Outcome, MemberError> {
+async fn reconfigure(args: &MemberAddArgs, cfg: &ZooCfg, changer: &mut Changer<'_>) -> Result<AddOutcome, MemberError> {
     let look = changer.look().await?;
     let before = look.situation.members.clone();
     let connected = look.survey.learners(changer.route).await;
@@ -406,11 +411,11 @@ async fn reconfigure(args: &Args, cfg: &ZooCfg, changer: &mut Changer<'_>) -> Re
     let handover = args.handover(cfg, &result, &plan, is_running)?;
 
     let after = changer.make(&change, look).await?;
-    Ok(Outcome { plan, before, after, handover, is_running })
+    Ok(AddOutcome { plan, before, after, handover, is_running })
 }
 
 /// Refuses a second machine with the server's id, and ports that it can't open.
-async fn check_move(plan: &Plan, members: &Ensemble, survey: &Survey) -> Result<(), MemberError> {
+async fn check_move(plan: &PlannedLine, members: &Ensemble, survey: &Survey) -> Result<(), MemberError> {
     let Some(old) = lines_of(members).remove(&plan.id) else { return Ok(()) };
     if survey.runs(plan.id) && !hosts::are_same(&old.host, &plan.line.host).await {
         return Err(MemberError::StillRuns(titled(members, plan.id)));
@@ -418,7 +423,12 @@ async fn check_move(plan: &Plan, members: &Ensemble, survey: &Survey) -> Result<
     new_line::check_free(&plan.line, &old, survey.client_address(plan.id)).await
 }
 
-async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>, survey: &Survey) -> Result<Outcome, MemberError> {
+async fn edit_files(
+    args: &MemberAddArgs,
+    cfg: &ZooCfg,
+    changer: &Changer<'_>,
+    survey: &Survey,
+) -> Result<AddOutcome, MemberError> {
     let own_host = changer.flags.own_host.as_ref();
     let (before, cfg) = if cfg.standalone || own_host.is_some() {
         let newcomer = &args.newcomer_host(cfg)?;
@@ -441,11 +451,11 @@ async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>, survey: &S
     if !changer.flags.dry_run && (plan.kind != PlanKind::Listed || own_host.is_some()) {
         standalone::write_members(cfg, &after)?;
     }
-    Ok(Outcome { plan, before, after, handover, is_running: false })
+    Ok(AddOutcome { plan, before, after, handover, is_running: false })
 }
 
-fn headline(outcome: &Outcome, is_dry_run: bool) -> String {
-    let Plan { id, line, kind } = &outcome.plan;
+fn headline(outcome: &AddOutcome, is_dry_run: bool) -> String {
+    let PlannedLine { id, line, kind } = &outcome.plan;
     let clients = line.clients_text().map_or_default(|clients| format!(";{clients}"));
     match (kind, is_dry_run) {
         (PlanKind::Listed, _) => format!("server {id} at {line} is already a member"),
@@ -458,8 +468,8 @@ fn headline(outcome: &Outcome, is_dry_run: bool) -> String {
     }
 }
 
-fn advise_new_host(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
-    let Plan { id, line, .. } = &outcome.plan;
+fn advise_new_host(report: &mut MemberReport, outcome: &AddOutcome, cfg: &ZooCfg) {
+    let PlannedLine { id, line, .. } = &outcome.plan;
     let Some(old) = lines_of(&outcome.before).remove(id) else { return };
     if old.host == line.host {
         return;
@@ -475,7 +485,7 @@ fn advise_new_host(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
 }
 
 /// `--own-host` may have changed the address that the servers of earlier commands were given.
-fn tell_new_own_address(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
+fn tell_new_own_address(report: &mut MemberReport, outcome: &AddOutcome, cfg: &ZooCfg) {
     let mut earlier = lines_of(&cfg.ensemble);
     let Some(own) = lines_of(&outcome.after).remove(&cfg.id) else { return };
     if earlier.remove(&cfg.id).as_ref() == Some(&own) {
@@ -491,7 +501,7 @@ fn tell_new_own_address(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
     }
 }
 
-fn advise_restart(report: &mut Report, cfg: &ZooCfg, who: &Who) {
+fn advise_restart(report: &mut MemberReport, cfg: &ZooCfg, who: &Who) {
     if *who == Who::Anonymous && !cfg.access.skip_acl {
         report.note(
             "`zebu member promote` needs the login of a superuser. If this server has none, set one up before its \
@@ -506,8 +516,8 @@ fn advise_restart(report: &mut Report, cfg: &ZooCfg, who: &Who) {
     ));
 }
 
-async fn advise_setup(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
-    let Outcome { plan, after, handover: Some(Handover { output, .. }), is_running, .. } = outcome else { return };
+async fn advise_setup(report: &mut MemberReport, outcome: &AddOutcome, cfg: &ZooCfg) {
+    let AddOutcome { plan, after, handover: Some(Handover { output, .. }), is_running, .. } = outcome else { return };
     if *is_running {
         report.note("That server is running. Stop it for good before another machine takes its place.".into());
     }

@@ -5,7 +5,7 @@ use super::hosts;
 use super::name::Address;
 use super::progress::Progress;
 use super::report::{listed, titled};
-use super::session::{OpenError, Session, is_about_login};
+use super::session::{MemberSession, OpenError, is_about_login};
 use super::survey::{Standard, Survey};
 use crate::client::route::Route;
 use crate::output::say_error;
@@ -46,7 +46,7 @@ pub struct ChangeFlags {
 pub struct Look {
     pub situation: Situation,
     pub survey: Survey,
-    session: Session,
+    session: MemberSession,
 }
 
 /// Changes the members of the ensemble at the end of a route.
@@ -260,7 +260,7 @@ impl<'a> Changer<'a> {
         }
     }
 
-    async fn wait_for_session(&mut self) -> Result<Session, MemberError> {
+    async fn wait_for_session(&mut self) -> Result<MemberSession, MemberError> {
         let mut failed_openings = 0;
         loop {
             let survey = Survey::take_also(self.route, self.new_address.as_ref()).await;
@@ -291,12 +291,12 @@ impl<'a> Changer<'a> {
     }
 
     /// Tries the servers in their order, but those last that have failed before. Returns the last error.
-    async fn open_at_any(&mut self, mut addresses: Vec<HostPort>) -> Result<Session, OpenError> {
+    async fn open_at_any(&mut self, mut addresses: Vec<HostPort>) -> Result<MemberSession, OpenError> {
         addresses.sort_by_key(|address| (self.denying.contains(address), self.unavailable.contains(address)));
 
         let mut last_error = OpenError::Login;
         for address in addresses {
-            last_error = match Session::open(self.route, &address).await {
+            last_error = match MemberSession::open(self.route, &address).await {
                 Ok(session) => return Ok(session),
                 Err(error) => error,
             };

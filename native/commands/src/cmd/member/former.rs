@@ -1,7 +1,7 @@
 //! The servers that were members once. A server keeps each list of members in a file beside its `zoo.cfg`.
 
 use super::hosts;
-use super::name::{Name, Ports};
+use super::name::{MemberName, PeerPorts};
 use crate::client::route::Route;
 use crate::setup::member_lists;
 use std::collections::BTreeMap;
@@ -31,7 +31,7 @@ impl FormerMembers {
         for (id, line) in lists.values().rev().flat_map(lines_of).chain(endpoints.servers.clone()) {
             let is_listed = current.get(&id).is_some_and(|now| now.host == line.host || hosts::is_wildcard(&line.host));
             let is_known = servers.iter().any(|(known_id, known): &(ServerId, ServerLine)| {
-                *known_id == id && known.host == line.host && Ports::of(known) == Ports::of(&line)
+                *known_id == id && known.host == line.host && PeerPorts::of(known) == PeerPorts::of(&line)
             });
             if !is_listed && !is_known {
                 servers.push((id, line));
@@ -46,7 +46,7 @@ impl FormerMembers {
     }
 
     /// Whether a name that no member has may be that of a removed server. Otherwise it is a mistake.
-    pub async fn may_include(&self, name: &Name) -> bool {
+    pub async fn may_include(&self, name: &MemberName) -> bool {
         for (id, line) in &self.servers {
             if fits(name, *id, line).await {
                 return true;
@@ -54,13 +54,13 @@ impl FormerMembers {
         }
         match name {
             _ if self.is_complete => false,
-            Name::Id(_) => true,
-            Name::Address(address) => hosts::resolve(&address.host).await.is_ok(),
+            MemberName::Id(_) => true,
+            MemberName::Address(address) => hosts::resolve(&address.host).await.is_ok(),
         }
     }
 
     /// The id and the last line of the server with this name, unless another server has had that id since.
-    pub async fn returning(&self, name: &Name, members: &Ensemble) -> Option<(ServerId, ServerLine)> {
+    pub async fn returning(&self, name: &MemberName, members: &Ensemble) -> Option<(ServerId, ServerLine)> {
         let mut taken: Vec<ServerId> = members.members().map(|(id, _)| id).collect();
         for (id, line) in &self.servers {
             if taken.contains(id) {
@@ -75,11 +75,11 @@ impl FormerMembers {
     }
 }
 
-async fn fits(name: &Name, id: ServerId, line: &ServerLine) -> bool {
+async fn fits(name: &MemberName, id: ServerId, line: &ServerLine) -> bool {
     match name {
-        Name::Id(given) => *given == id,
-        Name::Address(address) => {
-            address.ports.is_none_or(|ports| ports == Ports::of(line))
+        MemberName::Id(given) => *given == id,
+        MemberName::Address(address) => {
+            address.ports.is_none_or(|ports| ports == PeerPorts::of(line))
                 && hosts::are_same(&address.host, &line.host).await
         }
     }

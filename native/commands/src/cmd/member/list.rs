@@ -1,7 +1,7 @@
 //! `zebu member list`: the members, and whether they serve.
 
 use super::error::MemberError;
-use super::report::{Report, kind, member_json};
+use super::report::{MemberReport, kind, member_json};
 use super::survey::{Survey, hides_addresses};
 use crate::client::route::Route;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use zebu_protocol::id::ServerId;
 const COLUMNS: usize = 5;
 const HEADER: [&str; COLUMNS] = ["ID", "ADDRESS", "KIND", "CLIENTS", "STATE"];
 
-pub async fn run(route: &Route) -> Result<Report, MemberError> {
+pub async fn run(route: &Route) -> Result<MemberReport, MemberError> {
     let survey = Survey::take(route).await;
     let Some(members) = survey.members() else {
         survey.require_answer()?;
@@ -31,7 +31,7 @@ pub async fn run(route: &Route) -> Result<Report, MemberError> {
 
     let all: Vec<Value> = members.members().map(|(id, member)| json_of(&survey, members, id, member)).collect();
     let json = json!({ "members": all, "hasLeader": has_leader, "standalone": survey.is_standalone() });
-    Ok(Report::new(lines, json))
+    Ok(MemberReport::new(lines, json))
 }
 
 fn row(survey: &Survey, members: &Ensemble, id: ServerId, member: &Member) -> [String; COLUMNS] {

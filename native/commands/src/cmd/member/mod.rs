@@ -25,28 +25,28 @@ use crate::output::{say, say_error};
 use changer::{ChangeFlags, Changer};
 use error::MemberError;
 use progress::Progress;
-use report::Report;
+use report::MemberReport;
 use std::process::ExitCode;
 use std::time::Duration;
 
 /// List, add, promote and remove the members of an ensemble.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct Args {
+pub struct MemberArgs {
     #[command(subcommand)]
-    action: Action,
+    action: MemberAction,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Action {
+enum MemberAction {
     /// Show the members, and whether they serve clients.
     List(Shared),
     /// Add a server as an observer, and write its file for `zebu init --join`. For a member, only write that file.
-    Add(Changing<add::Args>),
+    Add(Changing<add::MemberAddArgs>),
     /// Wait until observers have caught up with the leader, and make them voters.
-    Promote(Changing<promote::Args>),
+    Promote(Changing<promote::MemberPromoteArgs>),
     /// Remove members, unless the others would have no working quorum.
-    Remove(Changing<remove::Args>),
+    Remove(Changing<remove::MemberRemoveArgs>),
 }
 
 /// The options of an action that changes the members.
@@ -85,24 +85,24 @@ To add the server zk4, run on that host:
 
 Name a member by its id, its host or its IP address. A command that was interrupted can be repeated.";
 
-impl Action {
+impl MemberAction {
     fn shared(&self) -> &Shared {
         match self {
-            Action::List(shared)
-            | Action::Add(Changing { shared, .. })
-            | Action::Promote(Changing { shared, .. })
-            | Action::Remove(Changing { shared, .. }) => shared,
+            MemberAction::List(shared)
+            | MemberAction::Add(Changing { shared, .. })
+            | MemberAction::Promote(Changing { shared, .. })
+            | MemberAction::Remove(Changing { shared, .. }) => shared,
         }
     }
 
     /// Whether standard output is for the join file.
     fn prints_join_file(&self) -> bool {
-        matches!(self, Action::Add(args) if args.own.prints_join_file())
+        matches!(self, MemberAction::Add(args) if args.own.prints_join_file())
     }
 }
 
 /// Runs it.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &MemberArgs) -> ExitCode {
     let report = match execute(&args.action) {
         Ok(report) => report,
         Err(error) => {
@@ -120,17 +120,17 @@ pub fn run(args: &Args) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn execute(action: &Action) -> Result<Report, MemberError> {
+fn execute(action: &MemberAction) -> Result<MemberReport, MemberError> {
     let shared = action.shared();
     let route = Route::find(shared.server.as_ref(), &shared.access)?;
     let progress = Progress::default();
     let changer = |flags| Changer::new(&route, flags, &progress);
     let work = async {
         match action {
-            Action::List(_) => list::run(&route).await,
-            Action::Add(args) => add::run(&args.own, changer(&args.flags)).await,
-            Action::Promote(args) => promote::run(&args.own, changer(&args.flags)).await,
-            Action::Remove(args) => remove::run(&args.own, changer(&args.flags)).await,
+            MemberAction::List(_) => list::run(&route).await,
+            MemberAction::Add(args) => add::run(&args.own, changer(&args.flags)).await,
+            MemberAction::Promote(args) => promote::run(&args.own, changer(&args.flags)).await,
+            MemberAction::Remove(args) => remove::run(&args.own, changer(&args.flags)).await,
         }
     };
 

@@ -13,7 +13,7 @@ use zebu_server::config_file::{ServerLine, bracketed};
 
 /// An id, a host, or a host with its ports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Name {
+pub enum MemberName {
     Id(ServerId),
     Address(Address),
 }
@@ -22,12 +22,12 @@ pub enum Name {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address {
     pub host: String,
-    pub ports: Option<Ports>,
+    pub ports: Option<PeerPorts>,
 }
 
 /// The ports between servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Ports {
+pub struct PeerPorts {
     pub quorum: u16,
     pub election: u16,
 }
@@ -36,19 +36,19 @@ pub struct Ports {
 #[error("expected HOST or HOST:QUORUMPORT:ELECTIONPORT; put an IPv6 address in brackets")]
 pub struct InvalidAddress;
 
-impl Ports {
-    pub fn of(line: &ServerLine) -> Ports {
-        Ports { quorum: line.quorum_port, election: line.election_port }
+impl PeerPorts {
+    pub fn of(line: &ServerLine) -> PeerPorts {
+        PeerPorts { quorum: line.quorum_port, election: line.election_port }
     }
 }
 
-impl FromStr for Name {
+impl FromStr for MemberName {
     type Err = InvalidAddress;
 
-    fn from_str(word: &str) -> Result<Name, InvalidAddress> {
+    fn from_str(word: &str) -> Result<MemberName, InvalidAddress> {
         match word.trim().parse::<u32>() {
-            Ok(id) => Ok(Name::Id(ServerId(id.into()))),
-            Err(_) => word.parse().map(Name::Address),
+            Ok(id) => Ok(MemberName::Id(ServerId(id.into()))),
+            Err(_) => word.parse().map(MemberName::Address),
         }
     }
 }
@@ -64,37 +64,37 @@ impl FromStr for Address {
 
         // The parser takes only one role, so the word has none if this succeeds.
         if let Some(line) = ServerLine::parse(0, &format!("{word}:observer")) {
-            return Ok(Address { ports: Some(Ports::of(&line)), host: line.host });
+            return Ok(Address { ports: Some(PeerPorts::of(&line)), host: line.host });
         }
         let line = ServerLine::parse(0, &format!("{word}:1:2")).ok_or(InvalidAddress)?;
         Ok(Address { host: line.host, ports: None })
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for MemberName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Name::Id(id) => write!(f, "server {id}"),
-            Name::Address(Address { host, ports: None }) => f.write_str(host),
-            Name::Address(Address { host, ports: Some(ports) }) => {
+            MemberName::Id(id) => write!(f, "server {id}"),
+            MemberName::Address(Address { host, ports: None }) => f.write_str(host),
+            MemberName::Address(Address { host, ports: Some(ports) }) => {
                 write!(f, "{}:{}:{}", bracketed(host), ports.quorum, ports.election)
             }
         }
     }
 }
 
-impl Name {
+impl MemberName {
     /// The member with this name, if there is one.
     ///
     /// # Errors
     /// The name fits several members, or is another name for the host of one.
     pub async fn find(&self, members: &Ensemble) -> Result<Option<ServerId>, MemberError> {
         let (host, ports) = match self {
-            Name::Id(id) => return Ok(members.member(*id).map(|_| *id)),
-            Name::Address(Address { host, ports }) => (host, ports),
+            MemberName::Id(id) => return Ok(members.member(*id).map(|_| *id)),
+            MemberName::Address(Address { host, ports }) => (host, ports),
         };
         let mut lines = lines_of(members);
-        lines.retain(|_, line| ports.is_none_or(|ports| ports == Ports::of(line)));
+        lines.retain(|_, line| ports.is_none_or(|ports| ports == PeerPorts::of(line)));
 
         let ids: Vec<ServerId> =
             lines.iter().filter(|(_, line)| line.host.eq_ignore_ascii_case(host)).map(|(id, _)| *id).collect();
@@ -111,7 +111,7 @@ impl Name {
         }
     }
 
-    /// Like [`Name::find`], but a member that is listed by its host name is also known by its IP address.
+    /// Like [`MemberName::find`], but a member that is listed by its host name is also known by its IP address.
     pub async fn identify(&self, members: &Ensemble) -> Result<Option<ServerId>, MemberError> {
         match self.find(members).await {
             Err(MemberError::OtherName { host, .. }) if host.parse::<IpAddr>().is_ok() => {
@@ -125,10 +125,10 @@ impl Name {
     }
 
     async fn sharing_an_address(&self, members: &Ensemble) -> Vec<ServerId> {
-        let Name::Address(Address { host, ports }) = self else { return Vec::new() };
+        let MemberName::Address(Address { host, ports }) = self else { return Vec::new() };
         let mut ids = Vec::new();
         for (id, line) in lines_of(members) {
-            if ports.is_none_or(|ports| ports == Ports::of(&line)) && hosts::are_same(host, &line.host).await {
+            if ports.is_none_or(|ports| ports == PeerPorts::of(&line)) && hosts::are_same(host, &line.host).await {
                 ids.push(id);
             }
         }
@@ -143,10 +143,10 @@ mod tests {
     #[test]
     fn a_name_is_an_id_or_a_host_with_both_ports_or_none() {
         for (word, shown) in [("4", "server 4"), (" zk4 ", "zk4"), ("[::1]", "::1"), ("[::1]:1:2", "[::1]:1:2")] {
-            assert_eq!(word.parse::<Name>().unwrap().to_string(), shown);
+            assert_eq!(word.parse::<MemberName>().unwrap().to_string(), shown);
         }
         for word in ["", "zk4:2181", "zk4:1:1", "zk4:1:2:participant", "zk4:observer", "::1", "zk4,zk5", "zk4;2181"] {
-            assert!(word.parse::<Name>().is_err(), "{word}");
+            assert!(word.parse::<MemberName>().is_err(), "{word}");
         }
     }
 }

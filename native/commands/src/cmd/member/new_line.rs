@@ -2,7 +2,7 @@
 
 use super::error::MemberError;
 use super::hosts;
-use super::name::Ports;
+use super::name::PeerPorts;
 use super::report::titled;
 use super::survey::Survey;
 use std::collections::BTreeMap;
@@ -15,12 +15,12 @@ use zebu_protocol::id::ServerId;
 use zebu_server::config_file::ServerLine;
 
 /// The ports between servers, as in Apache's documentation.
-pub const USUAL_PORTS: Ports = Ports { quorum: 2888, election: 3888 };
+pub const USUAL_PORTS: PeerPorts = PeerPorts { quorum: 2888, election: 3888 };
 
 /// What the operator has said about the line.
 pub struct Wish<'a> {
     pub host: &'a str,
-    pub ports: Option<Ports>,
+    pub ports: Option<PeerPorts>,
     pub client_port: Option<u16>,
     /// Whether the servers have only a client port for TLS.
     pub has_only_tls: bool,
@@ -70,7 +70,7 @@ impl Wish<'_> {
 }
 
 /// The line of a voter without client ports.
-pub fn line_at(host: &str, ports: Ports) -> ServerLine {
+pub fn line_at(host: &str, ports: PeerPorts) -> ServerLine {
     ServerLine {
         line: 0,
         host: host.into(),
@@ -82,9 +82,9 @@ pub fn line_at(host: &str, ports: Ports) -> ServerLine {
     }
 }
 
-fn most_common_ports(lines: &BTreeMap<ServerId, ServerLine>) -> Ports {
-    let all: Vec<Ports> = lines.values().map(Ports::of).collect();
-    let count = |ports: &Ports| all.iter().filter(|other| *other == ports).count();
+fn most_common_ports(lines: &BTreeMap<ServerId, ServerLine>) -> PeerPorts {
+    let all: Vec<PeerPorts> = lines.values().map(PeerPorts::of).collect();
+    let count = |ports: &PeerPorts| all.iter().filter(|other| *other == ports).count();
     // Of equal counts, the last one wins.
     all.iter().rev().copied().max_by_key(count).unwrap_or(USUAL_PORTS)
 }

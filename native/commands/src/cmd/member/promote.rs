@@ -2,22 +2,22 @@
 
 use super::changer::Changer;
 use super::error::MemberError;
-use super::name::Name;
-use super::report::{Report, titled};
+use super::name::MemberName;
+use super::report::{MemberReport, titled};
 use zebu_live::members::Change;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]
-pub struct Args {
+pub struct MemberPromoteArgs {
     /// The id or the host of each member.
     #[arg(value_name = "MEMBER", required = true, value_delimiter = ',')]
-    members: Vec<Name>,
+    members: Vec<MemberName>,
     /// The group of the new voters, if the ensemble has several.
     #[arg(long, value_name = "N")]
     group: Option<i64>,
 }
 
-pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, MemberError> {
+pub async fn run(args: &MemberPromoteArgs, mut changer: Changer<'_>) -> Result<MemberReport, MemberError> {
     let look = changer.look().await?;
     let before = look.situation.members.clone();
     let mut ids = Vec::new();
@@ -30,7 +30,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
 
     let after = changer.make(&Change::Promote { ids: ids.clone(), group: args.group }, look).await?;
 
-    let mut report = Report::of_change(&before, &after, changer.flags.dry_run);
+    let mut report = MemberReport::of_change(&before, &after, changer.flags.dry_run);
     for id in ids {
         let server = titled(&after, id);
         if before.may_lead(id) {

@@ -3,22 +3,22 @@
 use super::changer::Changer;
 use super::error::MemberError;
 use super::former::FormerMembers;
-use super::name::Name;
+use super::name::MemberName;
 use super::next_steps::is_in_default_dir;
-use super::report::{Report, all_titled, titled};
+use super::report::{MemberReport, all_titled, titled};
 use crate::client::route::Route;
 use zebu_live::members::{Change, Condition};
 use zebu_protocol::config::{Ensemble, Reconfig};
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]
-pub struct Args {
+pub struct MemberRemoveArgs {
     /// The id or the host of each member.
     #[arg(value_name = "MEMBER", required = true, value_delimiter = ',')]
-    members: Vec<Name>,
+    members: Vec<MemberName>,
 }
 
-pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, MemberError> {
+pub async fn run(args: &MemberRemoveArgs, mut changer: Changer<'_>) -> Result<MemberReport, MemberError> {
     let look = changer.look().await?;
     let before = look.situation.clone();
     let former = FormerMembers::read(changer.route, &before.members);
@@ -42,7 +42,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     }
     let after = changer.make(&change, look).await?;
 
-    let mut report = Report::of_change(&before.members, &after, changer.flags.dry_run);
+    let mut report = MemberReport::of_change(&before.members, &after, changer.flags.dry_run);
     for name in absent {
         report.say(format!(
             "{name} is not a member, so there is nothing to remove; the members are {}",

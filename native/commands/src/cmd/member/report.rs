@@ -6,21 +6,21 @@ use zebu_protocol::id::ServerId;
 use zebu_server::config_file::ServerLine;
 
 /// What a command prints when it has succeeded.
-pub struct Report {
+pub struct MemberReport {
     lines: Vec<String>,
     json: Value,
 }
 
-impl Report {
-    pub fn new(lines: Vec<String>, json: Value) -> Report {
-        Report { lines, json }
+impl MemberReport {
+    pub fn new(lines: Vec<String>, json: Value) -> MemberReport {
+        MemberReport { lines, json }
     }
 
     /// For a command that leads from the members `before` to those `after`, or would in a dry run.
-    pub fn of_change(before: &Ensemble, after: &Ensemble, is_dry_run: bool) -> Report {
+    pub fn of_change(before: &Ensemble, after: &Ensemble, is_dry_run: bool) -> MemberReport {
         let members: Vec<Value> = after.members().map(|(id, member)| member_json(after, id, member)).collect();
         let json = json!({ "changed": !after.is_like(before), "dryRun": is_dry_run, "members": members, "notes": [] });
-        Report { lines: Vec::new(), json }
+        MemberReport { lines: Vec::new(), json }
     }
 
     /// Adds a line that repeats what the JSON has.

@@ -19,7 +19,7 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A session that has read `/zookeeper/config`.
-pub struct Session {
+pub struct MemberSession {
     client: Handle,
     _events: Events,
     pub address: HostPort,
@@ -37,9 +37,9 @@ pub enum OpenError {
     Unavailable(String),
 }
 
-impl Session {
+impl MemberSession {
     /// Opens a session at exactly this server, and reads the members as the leader has committed them.
-    pub async fn open(route: &Route, address: &HostPort) -> Result<Session, OpenError> {
+    pub async fn open(route: &Route, address: &HostPort) -> Result<MemberSession, OpenError> {
         let (client, events) = start(route.options_at(address));
         let read = async {
             client.request(Request::Sync { path: path::CONFIG.into() }).await?;
@@ -49,7 +49,7 @@ impl Session {
         match timeout(OPEN_TIMEOUT, read).await {
             Ok(Ok((zxid, Response::Data(config, _)))) => {
                 let config = config.unwrap_or_default();
-                Ok(Session { client, _events: events, address: address.clone(), config, zxid })
+                Ok(MemberSession { client, _events: events, address: address.clone(), config, zxid })
             }
             Ok(Ok(_)) => Err(OpenError::Unavailable(format!("{address}: unexpected response"))),
             Ok(Err(error)) if is_about_login(error) => Err(OpenError::Login),

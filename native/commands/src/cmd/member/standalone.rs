@@ -2,7 +2,7 @@
 
 use super::error::MemberError;
 use super::hosts;
-use super::name::{Address, Ports};
+use super::name::{Address, PeerPorts};
 use super::new_line::{USUAL_PORTS, line_at};
 use super::survey::Survey;
 use std::collections::BTreeMap;
@@ -38,7 +38,7 @@ pub async fn first_member(cfg: &ZooCfg, wanted: Option<&Address>, newcomer: &str
     };
 
     if let Some(wanted) = wanted {
-        let ports = wanted.ports.unwrap_or(Ports::of(&line));
+        let ports = wanted.ports.unwrap_or(PeerPorts::of(&line));
         line.host.clone_from(&wanted.host);
         line.quorum_port = ports.quorum;
         line.election_port = ports.election;

@@ -16,7 +16,7 @@ use zebu_protocol::id::{ServerId, Zxid};
 /// How long a server may take for each answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
-type Status = Result<ServerStatus, StatusError>;
+type StatusResult = Result<ServerStatus, StatusError>;
 
 /// The servers at one moment.
 pub struct Survey(Roster);
@@ -95,7 +95,7 @@ impl Survey {
     }
 
     /// Each address with its answer, the given ones first.
-    fn answers(&self) -> Vec<(&HostPort, &Status)> {
+    fn answers(&self) -> Vec<(&HostPort, &StatusResult)> {
         let mut answers: Vec<_> = self.0.given.iter().map(|server| (&server.address, &server.status)).collect();
         for member in self.0.members.values() {
             if let Some(address) = &member.address
@@ -117,7 +117,7 @@ impl Survey {
 
     /// The addresses at which a session may be opened, the given ones first.
     pub fn serving(&self) -> Vec<HostPort> {
-        let may_serve = |status: &Status| match status {
+        let may_serve = |status: &StatusResult| match status {
             Ok(status) => status.role != Role::ReadOnly && !status.is_disk_hung,
             Err(error) => *error == StatusError::NotAllowed,
         };
@@ -126,7 +126,7 @@ impl Survey {
 
     /// What each server has answered.
     pub fn faults(&self) -> String {
-        let describe = |(address, status): &(&HostPort, &Status)| match status {
+        let describe = |(address, status): &(&HostPort, &StatusResult)| match status {
             Ok(status) => format!("{address}: {}", status.role),
             Err(error) => format!("{address}: {error}"),
         };

@@ -1,8 +1,8 @@
 //! `zebu migrate check`: `zebu check`, with the evidence of the running server that Zebu is to replace.
 
-use super::running::{Apache, Running, RunningError};
+use super::running::{Apache, RunningServer, RunningServerError};
 use super::{kerberos, notes, way_back};
-use crate::cmd::check::{self, Options, Report, Topic};
+use crate::cmd::check::{self, CheckOptions, CheckReport, Topic};
 use crate::cmd::disk::data::verify::{self, Examined};
 use crate::java::{charset, programs};
 use std::io;
@@ -30,7 +30,7 @@ const SPARE_SNAPSHOTS: u64 = 3;
 #[command(after_help = AFTER_HELP)]
 #[command(mut_arg("properties", |option| option.requires("config")))]
 #[command(mut_arg("ignore_java_env", |option| option.requires("config")))]
-pub struct Args {
+pub struct MigrateCheckArgs {
     /// The path of zoo.cfg, or of the directory that contains it.
     #[arg(value_name = "CONF_DIR")]
     config: Option<PathBuf>,
@@ -41,13 +41,13 @@ pub struct Args {
     #[arg(long)]
     back: bool,
     #[command(flatten)]
-    options: Options,
+    options: CheckOptions,
 }
 
 #[derive(Debug, thiserror::Error)]
 enum CheckError {
     #[error(transparent)]
-    Running(#[from] RunningError),
+    Running(#[from] RunningServerError),
     #[error(transparent)]
     Config(#[from] ConfigError),
     #[error(transparent)]
@@ -55,7 +55,7 @@ enum CheckError {
 }
 
 /// Runs the command.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &MigrateCheckArgs) -> ExitCode {
     let report = match &args.config {
         Some(config) => check_files(&config_file::file_at(config), args),
         None => check_process(args),
@@ -67,12 +67,12 @@ pub fn run(args: &Args) -> ExitCode {
 }
 
 /// Checks what Zebu would do as the stand-in for the `java` of the running server.
-fn check_process(args: &Args) -> Result<Report, CheckError> {
-    let running = Running::find(args.pid)?;
+fn check_process(args: &MigrateCheckArgs) -> Result<CheckReport, CheckError> {
+    let running = RunningServer::find(args.pid)?;
     let zebu = programs::own()?;
     running.take_its_place()?;
 
-    let (mut report, cfg) = Report::of(running.process.command.review()?)?;
+    let (mut report, cfg) = CheckReport::of(running.process.command.review()?)?;
     if !running.is_zebu() && !user::can_execute(&zebu) {
         report.obstacles.push(format!(
             "the server's user may not run {}; install Zebu for all users, for example in /usr/local/bin",
@@ -91,11 +91,11 @@ fn check_process(args: &Args) -> Result<Report, CheckError> {
 
 /// Checks what `zebu serve` would do with this file. What the running server shows only gives warnings: the exit code
 /// says whether Zebu accepts the files, and the service that starts `zebu serve` may have options that are not given here.
-fn check_files(zoo_cfg: &Path, args: &Args) -> Result<Report, CheckError> {
-    let (mut report, cfg) = Report::of(ZooCfg::review(zoo_cfg, &args.options.java)?)?;
+fn check_files(zoo_cfg: &Path, args: &MigrateCheckArgs) -> Result<CheckReport, CheckError> {
+    let (mut report, cfg) = CheckReport::of(ZooCfg::review(zoo_cfg, &args.options.java)?)?;
     let Some(cfg) = cfg else { return Ok(report) };
 
-    let running = match Running::with_file(zoo_cfg) {
+    let running = match RunningServer::with_file(zoo_cfg) {
         Ok(Some(running)) => Some(running),
         Ok(None) => {
             let note = "No server runs with this file, so the options of its launcher and its charset are unknown.";
@@ -117,9 +117,9 @@ fn check_files(zoo_cfg: &Path, args: &Args) -> Result<Report, CheckError> {
 
 /// Names the options that only the running server has, or only `zebu serve`.
 fn compare_options(
-    report: &mut Report,
+    report: &mut CheckReport,
     own: &JavaSettings,
-    running: &Running,
+    running: &RunningServer,
     zoo_cfg: &Path,
 ) -> Result<(), CheckError> {
     let its = running.process.command.java_settings();
@@ -165,15 +165,21 @@ fn is_lacking(finding: &JudgedSetting, other: &JavaSettings) -> bool {
     matters && !other.properties.iter().any(|property| property.name == name)
 }
 
-fn add_evidence(report: &mut Report, cfg: &ZooCfg, running: Option<&Running>, data: Option<&Examined>, args: &Args) {
+fn add_evidence(
+    report: &mut CheckReport,
+    cfg: &ZooCfg,
+    running: Option<&RunningServer>,
+    data: Option<&Examined>,
+    args: &MigrateCheckArgs,
+) {
     let apache = running.map_or_default(|running| Apache::of(running, cfg));
     if let Some(running) = running {
         describe_server(report, &apache, cfg, running, data);
     }
     report.add(Topic::Data, data.map(|data| data.summary.clone()));
 
-    if !running.is_some_and(Running::is_zebu) && !args.back {
-        let log = running.and_then(Running::log_file);
+    if !running.is_some_and(RunningServer::is_zebu) && !args.back {
+        let log = running.and_then(RunningServer::log_file);
         report.add(Topic::Clients, notes::for_clients(&apache, cfg));
         report.add(Topic::Monitoring, notes::for_monitoring(&apache, cfg, &report.findings, log.as_deref()));
         let whitelist = notes::missing_whitelist(&apache, &report.findings);
@@ -196,7 +202,13 @@ fn add_evidence(report: &mut Report, cfg: &ZooCfg, running: Option<&Running>, da
     report.add(Topic::WayBack, way_back::notes(&apache, cfg, &report.findings, args.back));
 }
 
-fn describe_server(report: &mut Report, apache: &Apache, cfg: &ZooCfg, running: &Running, data: Option<&Examined>) {
+fn describe_server(
+    report: &mut CheckReport,
+    apache: &Apache,
+    cfg: &ZooCfg,
+    running: &RunningServer,
+    data: Option<&Examined>,
+) {
     let process = format!("process {} of the user {}", running.process.pid, running.surroundings.account);
     let Some(java) = &running.surroundings.java else {
         report.add(Topic::Server, [format!("Zebu runs in place of Apache's server, as {process}.")]);

@@ -22,7 +22,7 @@ To go back, stop the server, remove those lines, and start it.";
 /// Arguments of `zebu migrate java-home`.
 #[derive(clap::Args, Debug)]
 #[command(after_help = AFTER_HELP)]
-pub struct Args {
+pub struct MigrateJavaHomeArgs {
     /// The folder. It is created, or brought up to date.
     dir: PathBuf,
     /// The real java, or its JAVA_HOME [default: as before, or the one in JAVA_HOME or PATH]
@@ -43,7 +43,7 @@ enum JavaHomeError {
 }
 
 /// Runs the command.
-pub fn run(args: &Args) -> ExitCode {
+pub fn run(args: &MigrateJavaHomeArgs) -> ExitCode {
     match make(args) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -53,7 +53,7 @@ pub fn run(args: &Args) -> ExitCode {
     }
 }
 
-fn make(args: &Args) -> Result<(), JavaHomeError> {
+fn make(args: &MigrateJavaHomeArgs) -> Result<(), JavaHomeError> {
     let dir: PathBuf = path::absolute(&args.dir)?.components().collect();
     let home = JavaHome::new_or_existing(dir.clone()).ok_or_else(|| JavaHomeError::Taken(dir.clone()))?;
     let real_java = real_java(args, &home)?;
@@ -76,7 +76,7 @@ fn make(args: &Args) -> Result<(), JavaHomeError> {
     Ok(())
 }
 
-fn real_java(args: &Args, home: &JavaHome) -> Result<Option<PathBuf>, JavaHomeError> {
+fn real_java(args: &MigrateJavaHomeArgs, home: &JavaHome) -> Result<Option<PathBuf>, JavaHomeError> {
     let Some(given) = &args.java else {
         let found = home.real_java().filter(|java| home::is_real(java)).or_else(home::installed_java);
         return Ok(found.map(path::absolute).transpose()?);

@@ -12,25 +12,25 @@ use std::process::ExitCode;
 
 /// Arguments of `zebu migrate`.
 #[derive(clap::Args, Debug)]
-pub struct Args {
+pub struct MigrateArgs {
     #[command(subcommand)]
-    command: Command,
+    command: MigrateAction,
 }
 
 #[derive(clap::Subcommand, Debug)]
-enum Command {
+enum MigrateAction {
     /// Check whether Zebu can replace the server that runs on this host, and what would change.
-    Check(check::Args),
+    Check(check::MigrateCheckArgs),
     /// Make a folder to use as JAVA_HOME, so that the scripts of Apache's server start Zebu.
     #[cfg(unix)]
-    JavaHome(java_home::Args),
+    JavaHome(java_home::MigrateJavaHomeArgs),
 }
 
 /// Runs the command.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: MigrateArgs) -> ExitCode {
     match args.command {
-        Command::Check(args) => check::run(&args),
+        MigrateAction::Check(args) => check::run(&args),
         #[cfg(unix)]
-        Command::JavaHome(args) => java_home::run(&args),
+        MigrateAction::JavaHome(args) => java_home::run(&args),
     }
 }

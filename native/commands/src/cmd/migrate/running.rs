@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Why the running server can't be examined.
 #[derive(Debug, thiserror::Error)]
-pub enum RunningError {
+pub enum RunningServerError {
     #[error(
         "found no server of Apache ZooKeeper on this host. Start it, or check only its files with `zebu migrate check \
          CONF_DIR`"
@@ -37,38 +37,39 @@ pub enum RunningError {
 
 /// A server that was started with a Java command line.
 #[derive(Debug)]
-pub struct Running {
+pub struct RunningServer {
     pub process: ServerProcess,
     pub surroundings: Surroundings,
 }
 
-impl Running {
+impl RunningServer {
     /// The server with this pid, or else the only one on this host.
-    pub fn find(pid: Option<u32>) -> Result<Running, RunningError> {
+    pub fn find(pid: Option<u32>) -> Result<RunningServer, RunningServerError> {
         let process = match pid {
-            Some(pid) => ServerProcess::with_pid(pid).ok_or(RunningError::NoServer(pid))?,
+            Some(pid) => ServerProcess::with_pid(pid).ok_or(RunningServerError::NoServer(pid))?,
             None => only_process()?,
         };
         if process.sees_other_files() {
-            return Err(RunningError::InContainer(process.pid));
+            return Err(RunningServerError::InContainer(process.pid));
         }
-        Running::of(process)
+        RunningServer::of(process)
     }
 
     /// The server that was started with this configuration file, if there is one.
-    pub fn with_file(zoo_cfg: &Path) -> Result<Option<Running>, RunningError> {
-        ServerProcess::all().into_iter().find(|process| process.uses(zoo_cfg)).map(Running::of).transpose()
+    pub fn with_file(zoo_cfg: &Path) -> Result<Option<RunningServer>, RunningServerError> {
+        ServerProcess::all().into_iter().find(|process| process.uses(zoo_cfg)).map(RunningServer::of).transpose()
     }
 
-    fn of(process: ServerProcess) -> Result<Running, RunningError> {
-        Ok(Running { surroundings: process.surroundings()?, process })
+    fn of(process: ServerProcess) -> Result<RunningServer, RunningServerError> {
+        Ok(RunningServer { surroundings: process.surroundings()?, process })
     }
 
     /// Gives this process the server's working directory and user. Each file is then found, or not, as by the server.
-    pub fn take_its_place(&self) -> Result<(), RunningError> {
+    pub fn take_its_place(&self) -> Result<(), RunningServerError> {
         let Surroundings { account, working_dir, .. } = &self.surroundings;
-        std::env::set_current_dir(working_dir).map_err(|error| RunningError::WorkingDir(working_dir.clone(), error))?;
-        account.switch_to().map_err(RunningError::User)
+        std::env::set_current_dir(working_dir)
+            .map_err(|error| RunningServerError::WorkingDir(working_dir.clone(), error))?;
+        account.switch_to().map_err(RunningServerError::User)
     }
 
     /// Whether Zebu runs in place of Apache's server already.
@@ -106,7 +107,7 @@ pub struct Apache {
 
 impl Apache {
     /// Asks the server if it is Apache's, and otherwise looks at the class path.
-    pub fn of(running: &Running, cfg: &ZooCfg) -> Apache {
+    pub fn of(running: &RunningServer, cfg: &ZooCfg) -> Apache {
         let jars = running.process.command.jars();
         let has_jar = |text: &str| jars.iter().any(|name| name.contains(text));
         let mut apache = Apache {
@@ -153,7 +154,7 @@ fn reported_version(cfg: &ZooCfg) -> Option<String> {
     Some(runtime.block_on(ServerStatus::ask_briefly(address, None, TIMEOUT)).ok()?.version)
 }
 
-fn only_process() -> Result<ServerProcess, RunningError> {
+fn only_process() -> Result<ServerProcess, RunningServerError> {
     let mut processes = ServerProcess::all();
     if processes.iter().any(|process| !process.sees_other_files()) {
         processes.retain(|process| !process.sees_other_files());
@@ -163,9 +164,9 @@ fn only_process() -> Result<ServerProcess, RunningError> {
         let line = |process: &ServerProcess| {
             format!("\n  --pid {}  {}", process.pid, process.command.file().unwrap_or(Path::new("")).display())
         };
-        return Err(RunningError::Several(processes.iter().map(line).collect()));
+        return Err(RunningServerError::Several(processes.iter().map(line).collect()));
     }
-    processes.pop().ok_or(RunningError::None)
+    processes.pop().ok_or(RunningServerError::None)
 }
 
 #[cfg(test)]

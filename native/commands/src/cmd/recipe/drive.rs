@@ -2,7 +2,7 @@
 
 use super::heartbeat::Heartbeat;
 use crate::client::wait::Wait;
-use crate::client::{Events, Handle, Incoming, Options, start};
+use crate::client::{ClientOptions, Events, Handle, Incoming, start};
 use crate::output::say_error;
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,7 +18,7 @@ pub struct Drive {
     recipe: Recipe,
     /// The name of this client.
     me: String,
-    options: Options,
+    options: ClientOptions,
     client: Handle,
     events: Events,
     clock: Clock,
@@ -32,7 +32,7 @@ pub struct Drive {
 
 impl Drive {
     /// Connects and starts the recipe.
-    pub fn start(spec: Spec, me: &str, options: Options) -> Drive {
+    pub fn start(spec: Spec, me: &str, options: ClientOptions) -> Drive {
         let (client, events) = start(options.clone());
         task::spawn(explain_slow_start(client.clone(), options.clone()));
         Drive {
@@ -174,7 +174,7 @@ impl Drive {
 }
 
 /// Before the first session, a recipe has no event that would tell its user anything.
-async fn explain_slow_start(client: Handle, options: Options) {
+async fn explain_slow_start(client: Handle, options: ClientOptions) {
     tokio::select! {
         () = client.settled() => {}
         wait = Wait::explain(&client, &options) => say_error!("{wait}"),

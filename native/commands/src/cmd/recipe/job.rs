@@ -11,7 +11,7 @@ use zebu_server::support::task;
 
 /// Why a job is over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum JobOutcome {
     /// It has ended by itself, with this exit code.
     Exited(u8),
     /// It was ended on request, or because its supervisor was killed.
@@ -25,7 +25,7 @@ pub enum Outcome {
 /// A job that runs, or waits for its first lease.
 pub struct Job {
     stop: UnboundedSender<Order>,
-    task: JoinHandle<io::Result<Outcome>>,
+    task: JoinHandle<io::Result<JobOutcome>>,
 }
 
 impl Job {
@@ -44,7 +44,7 @@ impl Job {
 }
 
 /// Waits until all processes of the job have ended, or for ever if there is none. Can be cancelled at any time.
-pub async fn ended(job: &mut Option<Job>) -> Result<Outcome, String> {
+pub async fn ended(job: &mut Option<Job>) -> Result<JobOutcome, String> {
     let Some(running) = job else { return std::future::pending().await };
     let outcome = (&mut running.task).await;
     *job = None;
@@ -55,15 +55,15 @@ async fn run(
     command: JobCommand,
     mut heartbeat: Option<Heartbeat>,
     mut stops: UnboundedReceiver<Order>,
-) -> io::Result<Outcome> {
+) -> io::Result<JobOutcome> {
     let (for_supervisor, mut orders) = io::pipe()?;
     let mut deadlines = Deadlines::NEVER;
     if let Some(heartbeat) = &mut heartbeat {
         let first = tokio::select! {
-            Some(_) = stops.recv() => return Ok(Outcome::Stopped),
+            Some(_) = stops.recv() => return Ok(JobOutcome::Stopped),
             first = heartbeat.renewal() => first?,
         };
-        let Some(first) = first else { return Ok(Outcome::ZnodeDeleted) };
+        let Some(first) = first else { return Ok(JobOutcome::ZnodeDeleted) };
         deadlines = first;
         send(&mut orders, Order::Lease(deadlines));
     }
@@ -78,19 +78,19 @@ async fn run(
             Some(renewal) = async { Some(heartbeat.as_mut()?.renewal().await) } => JobEvent::Renewal(renewal?),
         };
         if shared_time()? >= deadlines.stop {
-            loss.get_or_insert(Outcome::Unconfirmed);
+            loss.get_or_insert(JobOutcome::Unconfirmed);
         }
 
         match event {
-            JobEvent::Ended(JobEnd::Exited(code)) => return Ok(Outcome::Exited(code)),
-            JobEvent::Ended(JobEnd::Stopped) => return Ok(loss.unwrap_or(Outcome::Stopped)),
+            JobEvent::Ended(JobEnd::Exited(code)) => return Ok(JobOutcome::Exited(code)),
+            JobEvent::Ended(JobEnd::Stopped) => return Ok(loss.unwrap_or(JobOutcome::Stopped)),
             JobEvent::Stop(order) => send(&mut orders, order),
             JobEvent::Renewal(Some(renewed)) => {
                 deadlines = renewed;
                 send(&mut orders, Order::Lease(deadlines));
             }
             JobEvent::Renewal(None) => {
-                loss.get_or_insert(Outcome::ZnodeDeleted);
+                loss.get_or_insert(JobOutcome::ZnodeDeleted);
                 send(&mut orders, Order::Stop);
             }
         }

@@ -8,12 +8,12 @@ pub mod supervisor;
 use crate::client::access::AccessFlags;
 use crate::client::remedy;
 use crate::client::route::{Route, Target};
-use crate::client::{BAD_ARGUMENTS_NOTE, Options};
+use crate::client::{BAD_ARGUMENTS_NOTE, ClientOptions};
 use crate::output::{for_stdout, say_error, try_line};
 use bytes::Bytes;
 use drive::Drive;
 use heartbeat::Heartbeat;
-use job::{Job, Outcome};
+use job::{Job, JobOutcome};
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
@@ -32,7 +32,7 @@ use zebu_server::support::user_file::{self, SizeLimit};
 /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct Args {
+pub struct RecipeArgs {
     /// The recipe: lock, queue-lock, shared-lock, election, member, members, config, naming, queue, barrier,
     /// double-barrier, collector or assigner. You can also write membership for member, and producer or consumer for
     /// the two sides of a queue.
@@ -99,7 +99,7 @@ const MAX_ELEMENT_BYTES: usize = 1_000_000;
 /// How long the release of a lock may take.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
-fn spec(args: &Args) -> Result<Spec, SpecError> {
+fn spec(args: &RecipeArgs) -> Result<Spec, SpecError> {
     let (path, words) = args.words.split_first().map_or(("", &[][..]), |(path, words)| (path.as_str(), words));
     let kind = match args.kind.as_str() {
         "shared-lock" if args.read => Kind::ReadLock,
@@ -113,7 +113,7 @@ fn spec(args: &Args) -> Result<Spec, SpecError> {
 }
 
 /// Runs the recipe.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: RecipeArgs) -> ExitCode {
     let route = match Route::find_for_application(args.server.as_ref(), &args.access) {
         Ok(route) => route,
         Err(error) => {
@@ -139,7 +139,7 @@ pub fn run(args: Args) -> ExitCode {
     }
 }
 
-fn prepare(args: &Args, route: &Route) -> Result<(Spec, Options), String> {
+fn prepare(args: &RecipeArgs, route: &Route) -> Result<(Spec, ClientOptions), String> {
     let mut spec = spec(args).map_err(|error| match error {
         SpecError::UnknownRecipe(name) => format!("unknown recipe \"{name}\"; available: {RECIPES}"),
         other => other.to_string(),
@@ -152,7 +152,7 @@ fn prepare(args: &Args, route: &Route) -> Result<(Spec, Options), String> {
     if spec.kind == Kind::Producer {
         read_element(&mut spec.words)?;
     }
-    Ok((spec, Options { timeout: Duration::from_millis(args.timeout.into()), ..route.options() }))
+    Ok((spec, ClientOptions { timeout: Duration::from_millis(args.timeout.into()), ..route.options() }))
 }
 
 /// Puts standard input in the place of the element `-`.
@@ -183,7 +183,7 @@ fn host() -> String {
     if name.is_empty() { "zebu".into() } else { name }
 }
 
-async fn work(args: &Args, route: &Route, spec: Spec, options: Options) -> Result<u8, String> {
+async fn work(args: &RecipeArgs, route: &Route, spec: Spec, options: ClientOptions) -> Result<u8, String> {
     let me = args.name.clone().unwrap_or_else(|| format!("{}-{}", host(), std::process::id()));
     let no_handler = |error| format!("can't install a signal handler: {error}");
     let ctrl_c = CtrlC::watch().map_err(no_handler)?;
@@ -226,7 +226,7 @@ struct Work<'a> {
 /// What [`Work::run`] waits for.
 enum WorkEvent {
     Recipe(Option<Event>),
-    JobEnded(Outcome),
+    JobEnded(JobOutcome),
     Signal(Stop),
     NoServer,
 }
@@ -387,16 +387,16 @@ impl Work<'_> {
         matches!(self.kind, Kind::Election | Kind::Consumer)
     }
 
-    fn on_job_end(&mut self, outcome: Outcome) {
+    fn on_job_end(&mut self, outcome: JobOutcome) {
         match (outcome, self.kind) {
-            (Outcome::Exited(0), Kind::Consumer) => self.drive.command(&RecipeCommand::Done),
-            (Outcome::Exited(0), Kind::Config) => {}
-            (Outcome::Exited(code), _) => self.code = Some(code),
-            (Outcome::Stopped, _) => self.give_up("lost: the command was ended, since its supervisor was killed"),
-            (Outcome::Unconfirmed, _) => {
+            (JobOutcome::Exited(0), Kind::Consumer) => self.drive.command(&RecipeCommand::Done),
+            (JobOutcome::Exited(0), Kind::Config) => {}
+            (JobOutcome::Exited(code), _) => self.code = Some(code),
+            (JobOutcome::Stopped, _) => self.give_up("lost: the command was ended, since its supervisor was killed"),
+            (JobOutcome::Unconfirmed, _) => {
                 self.give_up("lost: the command was ended, since no leader has answered in time")
             }
-            (Outcome::ZnodeDeleted, _) => self.give_up(&Event::Lost(Loss::Deleted).to_string()),
+            (JobOutcome::ZnodeDeleted, _) => self.give_up(&Event::Lost(Loss::Deleted).to_string()),
         }
     }
 
@@ -426,7 +426,7 @@ mod tests {
     #[derive(Debug, Parser)]
     struct Line {
         #[command(flatten)]
-        args: Args,
+        args: RecipeArgs,
     }
 
     #[test]

@@ -11,7 +11,7 @@ use zebu_protocol::id::{Epoch, Zxid};
 
 /// Arguments of `zebu replay`.
 #[derive(clap::Args, Debug)]
-pub struct Args {
+pub struct ReplayArgs {
     /// The directory with a server's recordings (recording.dir in zoo.cfg), or one file from it.
     #[arg(value_name = "FILE|DIR")]
     path: PathBuf,
@@ -52,11 +52,11 @@ fn zxid(text: &str) -> Result<Zxid, &'static str> {
 
 /// Runs the command. The exit code is 1 if the replay found a problem, and 2 if nothing could be replayed.
 #[cfg(feature = "recording")]
-pub fn run(args: &Args) -> ExitCode {
-    use zebu_server::recording::player::{Until, play};
+pub fn run(args: &ReplayArgs) -> ExitCode {
+    use zebu_server::recording::player::{ReplayEnd, play};
 
-    let until = args.until_input.map(Until::Input).or(args.until_zxid.map(Until::Zxid));
-    let until = until.or(args.until_time.map(Until::Time)).unwrap_or(Until::End);
+    let until = args.until_input.map(ReplayEnd::Input).or(args.until_zxid.map(ReplayEnd::Zxid));
+    let until = until.or(args.until_time.map(ReplayEnd::Time)).unwrap_or(ReplayEnd::End);
     let played = play(&args.path, until, &mut |number, now, event| {
         if args.events || args.inputs {
             show::event(number, now, &event, args.inputs);
@@ -85,7 +85,7 @@ pub fn run(args: &Args) -> ExitCode {
 
 /// Refuses the command.
 #[cfg(not(feature = "recording"))]
-pub fn run(_: &Args) -> ExitCode {
+pub fn run(_: &ReplayArgs) -> ExitCode {
     say_error!("zebu replay: this program was built without the feature `recording`; use a default build");
     ExitCode::from(2)
 }

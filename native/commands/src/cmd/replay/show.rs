@@ -7,7 +7,7 @@ use zebu_protocol::effect::Effect;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::time::Now;
 use zebu_protocol::tree::Tree;
-use zebu_server::recording::player::{Event, Report, State, time};
+use zebu_server::recording::player::{Event, ReplayReport, ReplayedServer, time};
 use zebu_server::support::printable::printable;
 
 /// The most bytes that are shown of an input or an effect.
@@ -55,7 +55,7 @@ fn servers(ids: &[ServerId]) -> String {
 }
 
 /// Prints the result and the last state.
-pub fn summary(state: &State, report: &Report) {
+pub fn summary(state: &ReplayedServer, report: &ReplayReport) {
     let row = |name: &str, value: String| say!("{name:<15} {value}");
     let zxid = |zxid: Zxid| format!("{} ({zxid})", hex(zxid));
     let (status, tree, now) = (state.server.status(), &state.server.store().0.tree, state.position.now);
@@ -97,7 +97,7 @@ pub fn summary(state: &State, report: &Report) {
 }
 
 /// Prints the result and the last state as one JSON object.
-pub fn json(state: &State, report: &Report) {
+pub fn json(state: &ReplayedServer, report: &ReplayReport) {
     let (status, tree) = (state.server.status(), &state.server.store().0.tree);
     let json = json!({
         "server": state.position.process.server,

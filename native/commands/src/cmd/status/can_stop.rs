@@ -1,7 +1,7 @@
 //! `zebu status --can-stop`: whether the ensemble keeps its quorum without one of its servers.
 
 use super::health;
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::data_report::DataReport;
 use crate::client::examination::{Examination, verdict_for};
 use crate::client::identity;
@@ -193,7 +193,7 @@ impl Inquiry<'_> {
     }
 
     /// The servers that serve, beginning with the leader.
-    fn places_for_probe(&self, roster: &Roster) -> Vec<Options> {
+    fn places_for_probe(&self, roster: &Roster) -> Vec<ClientOptions> {
         let mut serving = Vec::new();
         for member in roster.members.values() {
             if let (Some(address), Some(Ok(status))) = (&member.address, &member.status) {

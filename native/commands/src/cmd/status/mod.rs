@@ -27,7 +27,7 @@ use zebu_server::platform::user;
 /// Show the role and state of each server of an ensemble, and which are missing.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct Args {
+pub struct StatusArgs {
     /// Client addresses of the servers, separated by commas, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
     /// [default: /etc/zebu for its operator, otherwise localhost:2181]
     #[arg(value_name = "HOST:PORT,…|ZOO_CFG")]
@@ -98,7 +98,7 @@ const CLEAR: &str = "\x1b[H\x1b[2J";
 
 /// Why the command gives no answer.
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+enum StatusFailure {
     #[error("{1} is not an address; write {0}={1}")]
     DetachedValue(&'static str, String),
     #[error("ZEBU_SERVER has several servers; name the one to stop, as in --can-stop=2, or give its zoo.cfg")]
@@ -114,7 +114,7 @@ enum Failure {
 }
 
 /// Runs it.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: StatusArgs) -> ExitCode {
     match execute(&args) {
         Ok(Answer::Yes) => ExitCode::SUCCESS,
         Ok(Answer::No) => ExitCode::FAILURE,
@@ -127,14 +127,14 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 /// Returns the answer that the exit code gives.
-fn execute(args: &Args) -> Result<Answer, Failure> {
+fn execute(args: &StatusArgs) -> Result<Answer, StatusFailure> {
     args.check_values()?;
     let route = Route::find(args.target()?.as_ref(), &args.access)?;
     route.require_own_server()?;
     args.check_server_to_stop(&route)?;
     let asker = args.asker(&route);
 
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::Runtime)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StatusFailure::Runtime)?;
     let answer = runtime.block_on(report(asker, args));
     // Otherwise the command would wait for the lookup of a member's name, which it has given up on.
     runtime.shutdown_background();
@@ -142,14 +142,14 @@ fn execute(args: &Args) -> Result<Answer, Failure> {
 }
 
 /// Prints the status: once, repeatedly, or after waiting.
-async fn report(asker: Asker<'_>, args: &Args) -> Result<Answer, Failure> {
+async fn report(asker: Asker<'_>, args: &StatusArgs) -> Result<Answer, StatusFailure> {
     loop {
         let reply = match args.wait {
             Some(seconds) => wait::until_yes(asker, Duration::from_secs(seconds)).await?,
             None => asker.ask().await?,
         };
 
-        let is_open = print(&reply, args).map_err(Failure::Output)?;
+        let is_open = print(&reply, args).map_err(StatusFailure::Output)?;
         if !health::has_any_answer(&reply.roster)
             && let Some(advice) = asker.inquiry.route.advice()
         {
@@ -163,7 +163,7 @@ async fn report(asker: Asker<'_>, args: &Args) -> Result<Answer, Failure> {
     }
 }
 
-impl Args {
+impl StatusArgs {
     /// Only its configuration tells the others of a member that is down, so the line of a rolling restart also takes one
     /// that `zebu init` has not written. Older command lines keep their default.
     fn target(&self) -> Result<Option<Target>, RouteError> {
@@ -179,7 +179,7 @@ impl Args {
     }
 
     /// In `--watch 5`, the number would be taken for a host.
-    fn check_values(&self) -> Result<(), Failure> {
+    fn check_values(&self) -> Result<(), StatusFailure> {
         let Some(Target::Addresses(servers)) = &self.servers else { return Ok(()) };
         let [HostPort { host, .. }] = &servers.hosts[..] else { return Ok(()) };
         // The host 0 is this machine.
@@ -196,14 +196,14 @@ impl Args {
         } else {
             return Ok(());
         };
-        Err(Failure::DetachedValue(option, host.clone()))
+        Err(StatusFailure::DetachedValue(option, host.clone()))
     }
 
     /// Nobody has chosen the first address of the variable for this question. It may be another host's.
-    fn check_server_to_stop(&self, route: &Route) -> Result<(), Failure> {
+    fn check_server_to_stop(&self, route: &Route) -> Result<(), StatusFailure> {
         let is_from_variable = self.server.is_none() && self.servers.is_none() && route.endpoints.is_none();
         if self.can_stop == Some(NamedServer::First) && is_from_variable && route.servers.hosts.len() > 1 {
-            return Err(Failure::UnnamedServer);
+            return Err(StatusFailure::UnnamedServer);
         }
         Ok(())
     }
@@ -229,7 +229,7 @@ impl Args {
 }
 
 /// Returns false if the reader has closed the pipe.
-fn print(reply: &Reply, args: &Args) -> io::Result<bool> {
+fn print(reply: &Reply, args: &StatusArgs) -> io::Result<bool> {
     let mut json = json::of(&reply.roster);
     // --can-stop also tries disks and links, so it knows better what the ensemble survives.
     let is_in_doubt = reply.can_stop.as_ref().is_some_and(|can_stop| can_stop.answer() != Answer::Yes);

@@ -27,7 +27,7 @@ const LIST_ALL: &str = "give the client addresses of all members, on a host that
 const REPAIR: &str = "first find out whose data is right";
 
 /// Why the answer is not yes.
-struct Obstacle {
+struct StatusObstacle {
     /// It continues "waiting for".
     text: String,
     /// What the user must do, if waiting hardly helps.
@@ -35,7 +35,7 @@ struct Obstacle {
 }
 
 /// Tells the user what the command waits for, when that has changed.
-struct Progress {
+struct WaitProgress {
     quiet_until: Instant,
     awaited: String,
     is_said: bool,
@@ -47,7 +47,8 @@ struct Progress {
 /// The server to stop is no member, or the servers belong to different ensembles.
 pub async fn until_yes(mut asker: Asker<'_>, limit: Duration) -> Result<Reply, QuestionError> {
     let began = Instant::now();
-    let mut progress = Progress { quiet_until: began + QUIET, awaited: "the servers' answers".into(), is_said: false };
+    let mut progress =
+        WaitProgress { quiet_until: began + QUIET, awaited: "the servers' answers".into(), is_said: false };
     let mut hopeful_at = began;
 
     loop {
@@ -74,7 +75,7 @@ pub async fn until_yes(mut asker: Asker<'_>, limit: Duration) -> Result<Reply, Q
             return Ok(reply);
         }
 
-        let Obstacle { text, remedy } = obstacle(asker.question, &reply);
+        let StatusObstacle { text, remedy } = obstacle(asker.question, &reply);
         match remedy {
             None => hopeful_at = Instant::now(),
             Some(remedy) if hopeful_at.elapsed() >= GRACE => {
@@ -100,7 +101,7 @@ pub async fn until_yes(mut asker: Asker<'_>, limit: Duration) -> Result<Reply, Q
     }
 }
 
-impl Progress {
+impl WaitProgress {
     fn wait_for(&mut self, awaited: String) {
         if awaited != self.awaited {
             self.awaited = awaited;
@@ -122,30 +123,30 @@ impl Progress {
     }
 }
 
-fn obstacle(question: Question<'_>, reply: &Reply) -> Obstacle {
+fn obstacle(question: Question<'_>, reply: &Reply) -> StatusObstacle {
     let roster = &reply.roster;
     if let Some(mistake) = mistaken_address(roster) {
         return mistake;
     }
     if let Some(can_stop) = &reply.can_stop {
         let remedy = if can_stop.has_objection() { Some(REPAIR) } else { remedy_for(&can_stop.verdict, roster) };
-        return Obstacle { text: format!("a yes: {}", can_stop.reason()), remedy };
+        return StatusObstacle { text: format!("a yes: {}", can_stop.reason()), remedy };
     }
     if reply.answer == Answer::Unknown && roster.ensemble.is_none() {
         let remedy = "give a zoo.cfg or all addresses, or add conf to 4lw.commands.whitelist";
-        return Obstacle { text: "a server that tells the members".into(), remedy: Some(remedy) };
+        return StatusObstacle { text: "a server that tells the members".into(), remedy: Some(remedy) };
     }
 
     let rows = row::all(roster);
     if let Some(row) = rows.iter().find(|row| row.is_outsider) {
         let remedy = Some("add it to the ensemble, or ask a member");
-        return Obstacle { text: format!("{} (it is no member)", row.name), remedy };
+        return StatusObstacle { text: format!("{} (it is no member)", row.name), remedy };
     }
 
     let awaited: Vec<_> = rows.iter().filter_map(|row| awaited_server(question, row)).collect();
     let text = if awaited.is_empty() { summary_in_one_line(roster) } else { awaited.join(", and for ") };
     let is_stuck = reply.answer == Answer::Unknown && roster.unknown().iter().any(|id| is_out_of_reach(*id, roster));
-    Obstacle { text, remedy: if is_stuck { Some(LIST_ALL) } else { None } }
+    StatusObstacle { text, remedy: if is_stuck { Some(LIST_ALL) } else { None } }
 }
 
 /// Whether a member that doesn't answer here would not do so later either.
@@ -163,13 +164,13 @@ fn is_untraceable(id: ServerId, roster: &Roster) -> bool {
 }
 
 /// A given address at which something else answers, or TLS fails.
-fn mistaken_address(roster: &Roster) -> Option<Obstacle> {
+fn mistaken_address(roster: &Roster) -> Option<StatusObstacle> {
     for server in &roster.given {
         if let Err(error) = &server.status
             && error.is_mistake()
         {
             let remedy = Some("check the port and the certificates");
-            return Some(Obstacle { text: format!("{} ({error})", server.address), remedy });
+            return Some(StatusObstacle { text: format!("{} ({error})", server.address), remedy });
         }
     }
     None

@@ -9,7 +9,7 @@ mod tests;
 pub use error::DataFolderError;
 
 use crate::output::say_error;
-use settings::Settings;
+use settings::FolderSettings;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use tracing::debug;
@@ -46,7 +46,7 @@ const SMALLEST_ENSEMBLE: usize = 3;
 pub fn ensemble(folders: &[PathBuf]) -> Result<(Origin, zebu_stream::Settings), DataFolderError> {
     let mut sources = Vec::new();
     for path in folders {
-        let settings = Settings::find(path)?;
+        let settings = FolderSettings::find(path)?;
         let Folders { snapshots, logs } = &settings.folders;
         say_error!("Reading snapshots from {} and logs from {}", snapshots.display(), logs.display());
         let data = read_with_retries(&settings.folders).map_err(|error| DataFolderError::Data(Box::new(error)))?;

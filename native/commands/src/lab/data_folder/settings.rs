@@ -18,16 +18,16 @@ use zebu_server::support::user_file::SizeLimit;
 use zebu_stream::Timeouts;
 
 /// What is known about a server without reading its data.
-pub(super) struct Settings {
+pub(super) struct FolderSettings {
     pub folders: Folders,
     pub id: Option<ServerId>,
     pub members: Option<Ensemble>,
     pub timeouts: Option<Timeouts>,
 }
 
-impl Settings {
+impl FolderSettings {
     /// `path` is a `zoo.cfg`, a directory with one, a `dataDir` or its `version-2`.
-    pub fn find(path: &Path) -> Result<Settings, DataFolderError> {
+    pub fn find(path: &Path) -> Result<FolderSettings, DataFolderError> {
         let (folders, config) = match Folders::find(path, None) {
             Ok(folders) => with_nearby_config(folders)?,
             Err(no_data) => {
@@ -42,7 +42,7 @@ impl Settings {
                 (folders, Some(config))
             }
         };
-        Ok(Settings {
+        Ok(FolderSettings {
             id: my_id(folders.snapshots.with_file_name("myid"))?,
             members: config.as_ref().map(ConfigFile::members).transpose()?.flatten(),
             timeouts: config.as_ref().map(ConfigFile::timeouts).transpose()?,

@@ -154,7 +154,7 @@ fn a_copy_is_read_although_its_configuration_names_the_original() {
             fs::rename(from.join("log.100000001"), to.join("log.100000001")).unwrap();
             fs::write(top.join("zoo.cfg"), &text).unwrap();
         }
-        assert_eq!(Settings::find(&copy).unwrap().folders.snapshots, copy.join(data).join("version-2"));
+        assert_eq!(FolderSettings::find(&copy).unwrap().folders.snapshots, copy.join(data).join("version-2"));
         assert_eq!(ends(&origin(&[copy]).unwrap())[0], (1, 5), "{data:?}, {log:?}");
         assert_eq!(ends(&origin(&[original]).unwrap())[0], (1, 9));
     }

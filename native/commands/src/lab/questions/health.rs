@@ -1,7 +1,7 @@
 //! Examines the servers as `zebu status --can-stop` does.
 
 use super::Questions;
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::data_report::{BRIEFLY, DataReport};
 use crate::client::examination::Examination;
 use crate::client::health;
@@ -70,7 +70,7 @@ impl Questions {
         (roster, evidence)
     }
 
-    fn places_to_probe(&self) -> Vec<Options> {
+    fn places_to_probe(&self) -> Vec<ClientOptions> {
         let mut remotes = self.readable(None);
         remotes.sort_by_key(|remote| !remote.leads());
         remotes.iter().filter_map(|remote| remote.session_options()).collect()

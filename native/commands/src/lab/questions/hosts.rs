@@ -1,7 +1,7 @@
 //! Asks what `zebu clients` asks: who the clients are, and where the tree is large.
 
 use super::Questions;
-use crate::client::census::{self, Informant, Question};
+use crate::client::census::{self, CensusQuestion, Informant};
 use crate::client::contact::Contact;
 use crate::client::login::Authorization;
 use crate::lab::servers::Remote;
@@ -23,8 +23,10 @@ impl Questions {
             return Err(Unknown::NotServing);
         }
 
-        let (mut testimonies, about_session) =
-            tokio::join!(census::testimonies(&informants, Question::Hosts), census::find_session(&informants, &ids));
+        let (mut testimonies, about_session) = tokio::join!(
+            census::testimonies(&informants, CensusQuestion::Hosts),
+            census::find_session(&informants, &ids)
+        );
         testimonies.leave_out(&self.servers.own_sessions());
 
         let mut table = HostTable { session: about_session.session(), ..testimonies.table() };
@@ -45,7 +47,7 @@ impl Questions {
 
     /// The first host that is being refused, and the number of the others. It costs Apache's servers only `srvr`.
     pub(super) async fn refusals(&self) -> HostTable {
-        let mut table = census::testimonies(&self.informants(), Question::Refusals).await.table();
+        let mut table = census::testimonies(&self.informants(), CensusQuestion::Refusals).await.table();
         table.rows.retain(|row| row.trouble == Some(Trouble::Refused));
         table.shorten(1);
         table

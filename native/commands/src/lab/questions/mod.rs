@@ -38,11 +38,11 @@ pub struct Questions {
     names: Arc<reader::NameCache>,
     examinations: Arc<health::Examinations>,
     /// The clients of expired sessions. The servers forget them after a while.
-    expired: Arc<Mutex<BTreeMap<SessionId, Found>>>,
+    expired: Arc<Mutex<BTreeMap<SessionId, FoundClient>>>,
 }
 
 /// A client, and the servers that were asked for its address.
-type Found = (Client, Vec<ServerId>);
+type FoundClient = (Client, Vec<ServerId>);
 
 /// A parameter of a question is invalid.
 #[derive(Debug, thiserror::Error)]

@@ -1,6 +1,6 @@
 //! How the lab reads all servers.
 
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::admin::Admin;
 use crate::client::login::{Authorization, SaslLogin};
 use axum::http::HeaderValue;
@@ -15,7 +15,7 @@ pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The user's credentials and options.
 #[derive(Clone, Debug)]
-pub struct Access {
+pub struct LabAccess {
     /// The servers' `admin.commandURL`.
     pub command_url: String,
     /// The header `Authorization`.
@@ -29,11 +29,18 @@ pub struct Access {
     pub is_in_demo: bool,
 }
 
-impl Access {
+impl LabAccess {
     /// How the demo reads its own servers.
-    pub fn of_demo() -> Access {
+    pub fn of_demo() -> LabAccess {
         let (command_url, authorization) = ("/commands".into(), HeaderValue::from_static("ip"));
-        Access { command_url, authorization, tls: None, admin_tls: None, filter: Filter::default(), is_in_demo: true }
+        LabAccess {
+            command_url,
+            authorization,
+            tls: None,
+            admin_tls: None,
+            filter: Filter::default(),
+            is_in_demo: true,
+        }
     }
 
     /// The AdminServer at an address, with the user's credentials.
@@ -52,18 +59,18 @@ impl Access {
     }
 
     /// The options of a session with the user's credentials.
-    pub fn session(&self, address: &HostPort) -> Options {
-        let options = Options::to(address, self.tls.clone());
+    pub fn session(&self, address: &HostPort) -> ClientOptions {
+        let options = ClientOptions::to(address, self.tls.clone());
         let login = String::from_utf8_lossy(self.authorization.as_bytes());
         match login.split_once(' ') {
             Some(("sasl", login)) => {
                 let user =
                     |(user, password): (&str, &str)| SaslUser { user: user.into(), password: Secret::new(password) };
-                Options { sasl: login.split_once(':').map(user).map(SaslLogin::Password), ..options }
+                ClientOptions { sasl: login.split_once(':').map(user).map(SaslLogin::Password), ..options }
             }
             Some((scheme, auth)) => {
                 let credential = Credential { scheme: scheme.into(), auth: Some(auth.to_owned().into()) };
-                Options { credentials: vec![credential], ..options }
+                ClientOptions { credentials: vec![credential], ..options }
             }
             // Every connection has its address and its certificate as identities.
             None => options,

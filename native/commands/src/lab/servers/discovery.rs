@@ -6,7 +6,7 @@ use super::Servers;
 use super::access::ANSWER_TIMEOUT;
 use super::remote::{Port, Remote};
 use super::source::Source;
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::admin::{Admin, AdminError};
 use crate::client::identity::{self, Identity};
 use std::collections::BTreeSet;
@@ -92,7 +92,7 @@ impl Search {
         let ports = self.servers.state.lock().client_ports.clone();
         let configured = identity::client_address(member, tls.is_some()).filter(|one| !self.others.contains(one));
         for address in configured.into_iter().chain(self.candidates(member, ports)) {
-            let options = Options::to(&address, tls.clone());
+            let options = ClientOptions::to(&address, tls.clone());
             let Ok(identity) = Identity::at_client_port(&address, options, ANSWER_TIMEOUT).await else { continue };
 
             if self.check(&address, identity.id) {

@@ -18,7 +18,7 @@ mod roster_updates;
 mod sampler;
 mod source;
 
-pub use access::{ANSWER_TIMEOUT, Access};
+pub use access::{ANSWER_TIMEOUT, LabAccess};
 pub use given::{Given, GivenAddress};
 pub use remote::Remote;
 
@@ -42,7 +42,7 @@ const MAX_SERVERS: usize = 32;
 /// All servers. Clones refer to the same ones.
 #[derive(Clone)]
 pub struct Servers {
-    pub access: Arc<Access>,
+    pub access: Arc<LabAccess>,
     collector: Collector,
     /// All samplers count their rounds from here, so they ask at the same time.
     began: Instant,
@@ -68,7 +68,7 @@ struct State {
 
 impl Servers {
     /// Starts to watch these servers, and the other members of their ensemble.
-    pub fn watch(mut given: Given, access: Access, collector: Collector) -> Servers {
+    pub fn watch(mut given: Given, access: LabAccess, collector: Collector) -> Servers {
         given.addresses.sort_by(|one, other| one.address.cmp(&other.address));
         given.addresses.dedup_by(|one, other| one.address == other.address);
         let addresses: Vec<HostPort> = given.addresses.iter().map(|one| one.address.clone()).collect();

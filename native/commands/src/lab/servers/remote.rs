@@ -1,12 +1,12 @@
 //! One server: its ports as far as they are known, and the ways to ask it.
 
-use super::access::Access;
+use super::access::LabAccess;
 use super::journals::Journals;
 use super::role_log::RoleLog;
 use crate::client::admin::{Admin, AdminError};
 use crate::client::contact::Contact;
 use crate::client::server_status::{Role, ServerStatus, StatusError, concern_of};
-use crate::client::{self, Handle, Options};
+use crate::client::{self, ClientOptions, Handle};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ const MAX_REQUESTS: usize = 4;
 /// One server.
 pub struct Remote {
     pub id: ServerId,
-    pub(super) access: Arc<Access>,
+    pub(super) access: Arc<LabAccess>,
     pub(super) facts: Mutex<Facts>,
     pub(super) journals: Mutex<Journals>,
     pub(super) roles: Mutex<RoleLog>,
@@ -66,7 +66,7 @@ pub(super) struct Port {
 }
 
 impl Remote {
-    pub(super) fn new(id: ServerId, access: Arc<Access>) -> Remote {
+    pub(super) fn new(id: ServerId, access: Arc<LabAccess>) -> Remote {
         Remote {
             id,
             access,
@@ -130,7 +130,7 @@ impl Remote {
     }
 
     /// The options of a session with the user's credentials, if the client port is known.
-    pub fn session_options(&self) -> Option<Options> {
+    pub fn session_options(&self) -> Option<ClientOptions> {
         self.client_address().map(|address| self.access.session(&address))
     }
 

@@ -6,7 +6,7 @@ use super::Servers;
 use super::access::ANSWER_TIMEOUT;
 use super::given::{GivenAddress, PortKind};
 use super::remote::{Port, Remote};
-use crate::client::Options;
+use crate::client::ClientOptions;
 use crate::client::contact::Contact;
 use crate::client::identity::Identity;
 use crate::client::roster::{Roster, SessionIdentities, Start};
@@ -114,7 +114,7 @@ impl Servers {
             own: addresses.iter().filter_map(|one| Some((one.address.clone(), one.own?))).collect(),
             login: self.access.session(&anywhere),
             // A guessed address may belong to somebody else.
-            login_elsewhere: Options::to(&anywhere, self.access.tls.clone()),
+            login_elsewhere: ClientOptions::to(&anywhere, self.access.tls.clone()),
             identities: self.updates.identities.clone(),
         }
     }

@@ -4,7 +4,7 @@
 use super::access::ANSWER_TIMEOUT;
 use super::given::{GivenAddress, PortKind};
 use super::remote::{Port, Remote};
-use super::{Access, Servers};
+use super::{LabAccess, Servers};
 use crate::client::admin::AdminError;
 use crate::client::identity::Identity;
 use crate::client::server_status::{ServerStatus, StatusError};
@@ -344,7 +344,7 @@ impl Source {
 
     /// Requests the event stream.
     async fn open(&self) -> Result<Body, SourceError> {
-        let (address, Access { command_url, authorization, filter, admin_tls, is_in_demo, .. }) =
+        let (address, LabAccess { command_url, authorization, filter, admin_tls, is_in_demo, .. }) =
             (&self.address, &*self.servers.access);
         // With HTTP/1.0 the server needn't divide the stream into chunks.
         let request = Request::get(format!("{}/events?{}", command_url.trim_end_matches('/'), filter.to_query()))

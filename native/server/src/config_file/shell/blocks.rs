@@ -1,6 +1,6 @@
 //! Tracks the compound commands of a script, such as `if … fi`. A shell may or may not run what is inside them.
 
-use super::syntax::{Parts, start};
+use super::syntax::{WordParts, start};
 
 /// The blocks that are open.
 #[derive(Default)]
@@ -16,7 +16,7 @@ impl Blocks {
     }
 
     /// Opens and closes blocks for the reserved words with which a command begins. Returns the words after them.
-    pub fn enter<'w>(&mut self, mut words: &'w [Parts]) -> &'w [Parts] {
+    pub fn enter<'w>(&mut self, mut words: &'w [WordParts]) -> &'w [WordParts] {
         if let Some(brace) = position(words, "{") {
             // Skips the head of a function.
             words = words.split_at(brace).1;
@@ -48,7 +48,7 @@ impl Blocks {
     }
 
     /// Closes a subshell that ends in this command. Returns the words before its `)`.
-    pub fn leave_subshell<'w>(&mut self, words: &'w [Parts]) -> &'w [Parts] {
+    pub fn leave_subshell<'w>(&mut self, words: &'w [WordParts]) -> &'w [WordParts] {
         if self.ends_with(")")
             && let Some(end) = position(words, ")")
         {
@@ -64,6 +64,6 @@ impl Blocks {
     }
 }
 
-fn position(words: &[Parts], wanted: &str) -> Option<usize> {
+fn position(words: &[WordParts], wanted: &str) -> Option<usize> {
     words.iter().position(|word| start(word) == wanted)
 }

@@ -1,7 +1,7 @@
 //! Follows the assignments of shell scripts.
 
 use super::blocks::Blocks;
-use super::syntax::{self, Part, Parts, is_name, start};
+use super::syntax::{self, WordPart, WordParts, is_name, start};
 use super::value::{self, Cell, Content, Word};
 use crate::config_file::error::ConfigError;
 use crate::config_file::origin::Origin;
@@ -37,7 +37,7 @@ pub struct Shell<'a> {
 }
 
 /// The place of a command.
-struct Place {
+struct ScriptPlace {
     file: Arc<Path>,
     origin: Origin,
     is_conditional: bool,
@@ -82,7 +82,7 @@ impl<'a> Shell<'a> {
         Some(value::literal(inherited, &Origin::Variable(name.into())))
     }
 
-    fn set(&mut self, name: &str, mut new: Option<Vec<Cell>>, at: &Place) {
+    fn set(&mut self, name: &str, mut new: Option<Vec<Cell>>, at: &ScriptPlace) {
         if at.is_conditional {
             new = Some(value::either(&self.get(name).unwrap_or_default(), new.unwrap_or_default()));
         }
@@ -106,7 +106,7 @@ impl<'a> Shell<'a> {
             if words.first().is_some_and(|word| start(word) == "return") {
                 is_conditional = true;
             }
-            let at = Place {
+            let at = ScriptPlace {
                 file: file.clone(),
                 origin: Origin::File(file.clone(), command.line),
                 is_conditional: is_conditional || command.is_chained || blocks.is_inside(),
@@ -117,7 +117,7 @@ impl<'a> Shell<'a> {
         Ok(())
     }
 
-    fn command(&mut self, words: &[Parts], at: &Place) -> Result<(), ConfigError> {
+    fn command(&mut self, words: &[WordParts], at: &ScriptPlace) -> Result<(), ConfigError> {
         let assignments = words.iter().take_while(|word| assigned(word).is_some()).count();
         let Some([name, arguments @ ..]) = words.get(assignments..) else {
             self.assign_all(words, at);
@@ -161,13 +161,17 @@ impl<'a> Shell<'a> {
     }
 
     /// Adds a finding for a command that is not followed.
-    fn report(&mut self, command: &str, verdict: SettingVerdict, reason: &str, at: &Place) {
+    fn report(&mut self, command: &str, verdict: SettingVerdict, reason: &str, at: &ScriptPlace) {
         let name = command.split('=').next().unwrap_or_default();
         self.findings.push(JudgedSetting::new(at.origin.clone(), format!("the command {name}"), verdict, reason));
     }
 
     /// The script that the argument of `source` names, or why it is not read.
-    fn find_script(&mut self, argument: Option<&Parts>, at: &Place) -> Result<Arc<Path>, (SettingVerdict, String)> {
+    fn find_script(
+        &mut self,
+        argument: Option<&WordParts>,
+        at: &ScriptPlace,
+    ) -> Result<Arc<Path>, (SettingVerdict, String)> {
         let path = argument.and_then(|word| self.path(word, at));
         if self.scripts >= MAX_SCRIPTS {
             let reason = "too many scripts include each other; check for a script that includes itself";
@@ -196,13 +200,13 @@ impl<'a> Shell<'a> {
         Ok(file.into())
     }
 
-    fn assign_all(&mut self, words: &[Parts], at: &Place) {
+    fn assign_all(&mut self, words: &[WordParts], at: &ScriptPlace) {
         for word in words {
             self.assign(word, at);
         }
     }
 
-    fn assign(&mut self, word: &Parts, at: &Place) {
+    fn assign(&mut self, word: &WordParts, at: &ScriptPlace) {
         // Other words are expanded too, since ${name:=word} assigns.
         let mut cells = self.expand(word, at);
         let Some(target) = assigned(word) else { return };
@@ -216,7 +220,7 @@ impl<'a> Shell<'a> {
     }
 
     /// The path in a word, with the home directory in place of `~/`.
-    fn path(&mut self, word: &Parts, at: &Place) -> Option<Word> {
+    fn path(&mut self, word: &WordParts, at: &ScriptPlace) -> Option<Word> {
         let path = Word::of(&self.expand(word, at))?;
         let home = self.get("HOME").and_then(|home| Word::of(&home)).filter(|home| home.doubt.is_none());
 
@@ -228,14 +232,14 @@ impl<'a> Shell<'a> {
         Some(path)
     }
 
-    fn expand(&mut self, parts: &Parts, at: &Place) -> Vec<Cell> {
+    fn expand(&mut self, parts: &WordParts, at: &ScriptPlace) -> Vec<Cell> {
         let mut cells = Vec::new();
         for (line, part) in parts {
             let cell = |content| Cell { content, origin: Origin::File(at.file.clone(), *line), is_conditional: false };
             match part {
-                Part::Char(c) => cells.push(cell(Content::Char(*c))),
-                Part::Computed => cells.push(cell(Content::Computed)),
-                Part::Variable { name, operation } => match self.variable(name, operation.as_ref(), at) {
+                WordPart::Char(c) => cells.push(cell(Content::Char(*c))),
+                WordPart::Computed => cells.push(cell(Content::Computed)),
+                WordPart::Variable { name, operation } => match self.variable(name, operation.as_ref(), at) {
                     Some(value)
                         if cells.len() + value.len() <= MAX_VALUE_CHARS && self.expanded < MAX_EXPANDED_CHARS =>
                     {
@@ -254,7 +258,7 @@ impl<'a> Shell<'a> {
     }
 
     /// The value of `$name`, or of an operation such as `${name:-word}`.
-    fn variable(&mut self, name: &str, operation: Option<&(&str, Parts)>, at: &Place) -> Option<Vec<Cell>> {
+    fn variable(&mut self, name: &str, operation: Option<&(&str, WordParts)>, at: &ScriptPlace) -> Option<Vec<Cell>> {
         let value = self.get(name);
         let Some((operator, word)) = operation else { return value };
 
@@ -285,16 +289,16 @@ impl<'a> Shell<'a> {
 
 /// Whether a command was meant to assign Java properties, but lacks quotes or has spaces around `=`. It begins with
 /// this many `assignments`, followed by `name`. Examples are `JVMFLAGS=-Da=1 -Db=2` and `JVMFLAGS = -Da=1`.
-fn is_broken_assignment(words: &[Parts], assignments: usize, name: &str) -> bool {
-    let is_misplaced = |word: &Parts| start(word).starts_with("-D") || start(word).starts_with('=');
-    let has_property = |word: &Parts| word.windows(2).any(|two| start(two) == "-D");
+fn is_broken_assignment(words: &[WordParts], assignments: usize, name: &str) -> bool {
+    let is_misplaced = |word: &WordParts| start(word).starts_with("-D") || start(word).starts_with('=');
+    let has_property = |word: &WordParts| word.windows(2).any(|two| start(two) == "-D");
 
     let may_assign = assignments > 0 || name == "export" || name.ends_with("JVMFLAGS") || name.starts_with("-D");
     may_assign && words.iter().skip(assignments).any(is_misplaced) && words.iter().any(has_property)
 }
 
 /// What precedes the `=` if the word is an assignment: `NAME` or `NAME+`.
-fn assigned(word: &Parts) -> Option<String> {
+fn assigned(word: &WordParts) -> Option<String> {
     let text = start(word);
     let (target, _) = text.split_once('=')?;
     let name = target.strip_suffix('+').unwrap_or(target);

@@ -5,27 +5,27 @@ const MAX_DEPTH: usize = 16;
 
 /// A part of a word.
 #[derive(Debug)]
-pub enum Part {
+pub enum WordPart {
     /// A literal character.
     Char(char),
     /// `$name`, `${name}`, or with an operator and a word, as in `${name:-word}`.
-    Variable { name: String, operation: Option<(&'static str, Parts)> },
+    Variable { name: String, operation: Option<(&'static str, WordParts)> },
     /// A command substitution, an array, or another expansion that needs a shell.
     Computed,
 }
 
 /// The parts of a word, each with its line.
-pub type Parts = Vec<(usize, Part)>;
+pub type WordParts = Vec<(usize, WordPart)>;
 
 /// A simple command. Reserved words and parentheses are ordinary words here.
 #[derive(Debug, Default)]
-pub struct Command {
+pub struct ShellCommand {
     /// Its first line.
     pub line: usize,
     /// Whether it follows `&&`, `||` or `|`.
     pub is_chained: bool,
     /// Its words, without quotes.
-    pub words: Vec<Parts>,
+    pub words: Vec<WordParts>,
 }
 
 /// Why a script can't be split.
@@ -38,10 +38,10 @@ pub struct SyntaxError {
 }
 
 /// The commands of a script.
-pub fn commands(text: &str) -> Result<Vec<Command>, SyntaxError> {
+pub fn commands(text: &str) -> Result<Vec<ShellCommand>, SyntaxError> {
     let mut lexer = Lexer { rest: text, line: 1 };
     let mut all = Vec::new();
-    let mut command = Command::default();
+    let mut command = ShellCommand::default();
     while let Some(c) = lexer.peek() {
         let line = lexer.line;
         if command.words.is_empty() {
@@ -61,7 +61,7 @@ pub fn commands(text: &str) -> Result<Vec<Command>, SyntaxError> {
                 command.is_chained = true;
             }
         } else if lexer.take_any(&["(", ")"]).is_some() {
-            command.words.push(vec![(line, Part::Char(c))]);
+            command.words.push(vec![(line, WordPart::Char(c))]);
         } else {
             command.words.push(lexer.parts(End::Word, 0).map_err(|what| SyntaxError { line, what })?);
         }
@@ -71,8 +71,8 @@ pub fn commands(text: &str) -> Result<Vec<Command>, SyntaxError> {
 }
 
 /// The literal text at the start of a word.
-pub fn start(word: &[(usize, Part)]) -> String {
-    word.iter().map_while(|(_, part)| if let Part::Char(c) = part { Some(*c) } else { None }).collect()
+pub fn start(word: &[(usize, WordPart)]) -> String {
+    word.iter().map_while(|(_, part)| if let WordPart::Char(c) = part { Some(*c) } else { None }).collect()
 }
 
 /// Whether `c` can be part of a variable's name.
@@ -133,11 +133,11 @@ impl<'a> Lexer<'a> {
     }
 
     /// Reads up to `end`. `depth` counts the quotes and brackets that are open.
-    fn parts(&mut self, end: End, depth: usize) -> Result<Parts, &'static str> {
+    fn parts(&mut self, end: End, depth: usize) -> Result<WordParts, &'static str> {
         if depth > MAX_DEPTH {
             return Err("quotes and brackets are nested too deeply");
         }
-        let mut parts = Parts::new();
+        let mut parts = WordParts::new();
         loop {
             if end == End::Word && self.peek().is_none_or(|c| " \t\n;&|)".contains(c)) {
                 return Ok(parts);
@@ -148,23 +148,23 @@ impl<'a> Lexer<'a> {
                 ('"', _) => parts.extend(self.parts(End::Quote, depth + 1)?),
                 ('\'', End::Word | End::Brace | End::Parenthesis) => {
                     while !self.takes("'") {
-                        parts.push((self.line, Part::Char(self.take()?)));
+                        parts.push((self.line, WordPart::Char(self.take()?)));
                     }
                 }
                 ('\\', _) => match self.take()? {
                     '\n' => {}
                     c if end == End::Quote && !"$`\"\\".contains(c) => {
-                        parts.extend([(line, Part::Char('\\')), (line, Part::Char(c))]);
+                        parts.extend([(line, WordPart::Char('\\')), (line, WordPart::Char(c))]);
                     }
-                    c => parts.push((line, Part::Char(c))),
+                    c => parts.push((line, WordPart::Char(c))),
                 },
                 ('`', _) => {
                     while self.take()? != '`' {}
-                    parts.push((line, Part::Computed));
+                    parts.push((line, WordPart::Computed));
                 }
                 ('(', End::Word | End::Parenthesis) => {
                     self.parts(End::Parenthesis, depth + 1)?;
-                    parts.push((line, Part::Computed));
+                    parts.push((line, WordPart::Computed));
                 }
                 ('<', End::Word) if self.peek() == Some('<') => {
                     return Err("Zebu can't read a here-document (<<); remove it from the script");
@@ -173,15 +173,15 @@ impl<'a> Lexer<'a> {
                     return Err("typographic quotes are not valid here; use straight quotes (\") instead");
                 }
                 ('$', _) => parts.push((line, self.expansion(end, depth + 1)?)),
-                (c, _) => parts.push((line, Part::Char(c))),
+                (c, _) => parts.push((line, WordPart::Char(c))),
             }
         }
     }
 
     /// Reads what follows a `$`.
-    fn expansion(&mut self, end: End, depth: usize) -> Result<Part, &'static str> {
+    fn expansion(&mut self, end: End, depth: usize) -> Result<WordPart, &'static str> {
         if self.takes("(") {
-            return self.parts(End::Parenthesis, depth).map(|_| Part::Computed);
+            return self.parts(End::Parenthesis, depth).map(|_| WordPart::Computed);
         }
 
         let has_brace = self.takes("{");
@@ -195,21 +195,21 @@ impl<'a> Lexer<'a> {
 
         let is_special = |c: char| "$@*#?!-".contains(c) || (end != End::Quote && "'\"".contains(c));
         Ok(if !name.is_empty() {
-            Part::Variable { name, operation: None }
+            WordPart::Variable { name, operation: None }
         } else if self.peek().is_some_and(is_special) {
-            Part::Computed
+            WordPart::Computed
         } else {
-            Part::Char('$')
+            WordPart::Char('$')
         })
     }
 
     /// Reads what follows `${name`, such as `:-word}`.
-    fn operation(&mut self, name: String, depth: usize) -> Result<Part, &'static str> {
+    fn operation(&mut self, name: String, depth: usize) -> Result<WordPart, &'static str> {
         let operator = self.take_any(&[":-", "-", ":=", "=", ":+", "+"]);
         let word = self.parts(End::Brace, depth)?;
         Ok(match operator {
-            Some(operator) => Part::Variable { name, operation: Some((operator, word)) },
-            None => Part::Computed,
+            Some(operator) => WordPart::Variable { name, operation: Some((operator, word)) },
+            None => WordPart::Computed,
         })
     }
 }

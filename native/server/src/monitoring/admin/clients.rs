@@ -5,7 +5,7 @@ use super::policy::Attempt;
 use super::response::{failure, success};
 use crate::context::ServerContext;
 use crate::monitoring::introspection::background::{ListBudget, ListTooLong};
-use crate::monitoring::introspection::connections::Connection;
+use crate::monitoring::introspection::connections::ConnectionDetails;
 use crate::monitoring::introspection::sessions::{Global, Sessions};
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
@@ -24,8 +24,8 @@ pub struct Brief {
     packets_sent: u64,
 }
 
-impl From<&Connection> for Brief {
-    fn from(conn: &Connection) -> Brief {
+impl From<&ConnectionDetails> for Brief {
+    fn from(conn: &ConnectionDetails) -> Brief {
         Brief {
             remote_socket_address: conn.remote.to_string(),
             interest_ops: conn.interest,
@@ -54,8 +54,8 @@ struct Full {
     max_latency: u64,
 }
 
-impl From<&Connection> for Full {
-    fn from(conn: &Connection) -> Full {
+impl From<&ConnectionDetails> for Full {
+    fn from(conn: &ConnectionDetails) -> Full {
         Full {
             brief: conn.into(),
             session_id: conn.session.map_or(0, |session| session.0),
@@ -81,7 +81,7 @@ pub struct ByTransport<T> {
 }
 
 /// Describes the open connections.
-pub fn by_transport<T: for<'a> From<&'a Connection>>(context: &ServerContext) -> ByTransport<T> {
+pub fn by_transport<T: for<'a> From<&'a ConnectionDetails>>(context: &ServerContext) -> ByTransport<T> {
     let (secure, plain): (Vec<_>, Vec<_>) = context.connections(None).into_iter().partition(|conn| conn.secure);
     ByTransport { plain: plain.iter().map(T::from).collect(), secure: secure.iter().map(T::from).collect() }
 }

@@ -33,7 +33,7 @@ const MAX_TEXT_BYTES: usize = 1024;
 
 /// A command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Command {
+pub enum LiveCommand {
     Activity,
     Incidents,
     SessionClients,
@@ -44,15 +44,15 @@ pub enum Command {
     ZnodeWatchers,
 }
 
-const NAMES: [(&str, Command); 8] = [
-    ("activity", Command::Activity),
-    ("incidents", Command::Incidents),
-    ("session_clients", Command::SessionClients),
-    ("subtrees", Command::Subtrees),
-    ("znode", Command::Znode),
-    ("znode_changes", Command::ZnodeChanges),
-    ("znode_search", Command::ZnodeSearch),
-    ("znode_watchers", Command::ZnodeWatchers),
+const NAMES: [(&str, LiveCommand); 8] = [
+    ("activity", LiveCommand::Activity),
+    ("incidents", LiveCommand::Incidents),
+    ("session_clients", LiveCommand::SessionClients),
+    ("subtrees", LiveCommand::Subtrees),
+    ("znode", LiveCommand::Znode),
+    ("znode_changes", LiveCommand::ZnodeChanges),
+    ("znode_search", LiveCommand::ZnodeSearch),
+    ("znode_watchers", LiveCommand::ZnodeWatchers),
 ];
 
 /// Why a command has no result.
@@ -84,7 +84,7 @@ impl Failure {
 /// A request for one of the commands.
 pub struct LiveCall {
     name: &'static str,
-    command: Command,
+    command: LiveCommand,
 }
 
 impl LiveCall {
@@ -119,7 +119,8 @@ impl LiveCall {
             return Err(Failure::Disabled);
         }
         // Without a leader, the tree may be outdated.
-        if context.serving().is_none() && !matches!(self.command, Command::Incidents | Command::SessionClients) {
+        if context.serving().is_none() && !matches!(self.command, LiveCommand::Incidents | LiveCommand::SessionClients)
+        {
             return Err(Failure::NotServing);
         }
 
@@ -127,8 +128,8 @@ impl LiveCall {
         let ids = attempt.caller.ids.clone();
         let path = query.path()?;
         Ok(match self.command {
-            Command::Activity => ACLS.run(context, move |_| success(name, &activity(&attempt))).await,
-            Command::Incidents => {
+            LiveCommand::Activity => ACLS.run(context, move |_| success(name, &activity(&attempt))).await,
+            LiveCommand::Incidents => {
                 let since_ms = query.number("load_since_ms", 0)?;
                 let wants_earlier = query.0.contains_key("earlier");
                 let answer = move |context: &ServerContext| {
@@ -137,27 +138,29 @@ impl LiveCall {
                 };
                 QUICK.run(context, answer).await
             }
-            Command::SessionClients => {
+            LiveCommand::SessionClients => {
                 let sessions = query.sessions()?;
                 QUICK.run(context, move |context| success(name, &Clients { clients: context.clients(&sessions) })).await
             }
-            Command::Subtrees => SIZES.run(context, move |context| success(name, &context.subtrees(&ids))).await,
-            Command::Znode => {
+            LiveCommand::Subtrees => SIZES.run(context, move |context| success(name, &context.subtrees(&ids))).await,
+            LiveCommand::Znode => {
                 let extent = query.extent()?;
                 TREE.run(context, move |context| success(name, &context.listing(&path, extent, &ids))).await
             }
-            Command::ZnodeSearch => {
+            LiveCommand::ZnodeSearch => {
                 let text = query.text()?;
                 SCAN.run(context, move |context| success(name, &context.search(&path, &text, &ids))).await
             }
-            Command::ZnodeChanges | Command::ZnodeWatchers if !context.may_read(&path, &ids) => {
+            LiveCommand::ZnodeChanges | LiveCommand::ZnodeWatchers if !context.may_read(&path, &ids) => {
                 return Err(Failure::Acl);
             }
-            Command::ZnodeChanges => {
+            LiveCommand::ZnodeChanges => {
                 let history = SCAN.run(context, move |context| context.history(&path, || attempt.shown_changes(&path)));
                 success(name, &history.await?)
             }
-            Command::ZnodeWatchers => TREE.run(context, move |context| success(name, &context.watchers(&path))).await,
+            LiveCommand::ZnodeWatchers => {
+                TREE.run(context, move |context| success(name, &context.watchers(&path))).await
+            }
         })
     }
 }

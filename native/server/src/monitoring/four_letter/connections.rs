@@ -2,7 +2,7 @@
 
 use super::push::push;
 use crate::context::ServerContext;
-use crate::monitoring::introspection::connections::Connection;
+use crate::monitoring::introspection::connections::ConnectionDetails;
 use zebu_protocol::id::ClientConnId;
 
 /// All connections with full details.
@@ -21,7 +21,7 @@ pub fn reset(context: &ServerContext) -> String {
 }
 
 /// ` /ip:port[ops](queued=n,recved=n,sent=n)`
-pub fn brief(out: &mut String, conn: &Connection) {
+pub fn brief(out: &mut String, conn: &ConnectionDetails) {
     push(
         out,
         format_args!(
@@ -32,7 +32,7 @@ pub fn brief(out: &mut String, conn: &Connection) {
 }
 
 /// The brief form, followed by the session's details if there is a session.
-fn full(out: &mut String, conn: &Connection) {
+fn full(out: &mut String, conn: &ConnectionDetails) {
     brief(out, conn);
     if let Some(session) = conn.session {
         // Removes the closing parenthesis of the brief form.
@@ -85,7 +85,7 @@ mod tests {
             avg_latency: 0,
             max_latency: 1,
         };
-        let connection = Connection {
+        let connection = ConnectionDetails {
             secure: false,
             remote: SocketAddr::from(([127, 0, 0, 1], 50684)),
             interest: 1,
@@ -95,7 +95,7 @@ mod tests {
             stats,
             expires: 0,
         };
-        let text = |connection: Connection| {
+        let text = |connection: ConnectionDetails| {
             let mut out = String::new();
             full(&mut out, &connection);
             out
@@ -108,12 +108,16 @@ mod tests {
         let reset = ConnStatsSnapshot { received: 0, sent: 0, last_op: "NA", last_cxid: -1, last_zxid: -1, ..stats };
         let reset = ConnStatsSnapshot { last_response: 0, max_latency: 0, ..reset };
         assert_eq!(
-            text(Connection { stats: reset, ..connection }),
+            text(ConnectionDetails { stats: reset, ..connection }),
             " /127.0.0.1:50684[1](queued=0,recved=0,sent=0,sid=0x100003cc7b300c0,lop=NA,est=1795416297680,to=20000,\
              lzxid=0xffffffffffffffff,lresp=0,llat=0,minlat=0,avglat=0,maxlat=0)\n"
         );
-        let asking =
-            Connection { interest: 0, session: None, stats: ConnStatsSnapshot { received: 1, ..reset }, ..connection };
+        let asking = ConnectionDetails {
+            interest: 0,
+            session: None,
+            stats: ConnStatsSnapshot { received: 1, ..reset },
+            ..connection
+        };
         assert_eq!(text(asking), " /127.0.0.1:50684[0](queued=0,recved=1,sent=0)\n");
     }
 }

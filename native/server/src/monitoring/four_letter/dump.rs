@@ -3,7 +3,7 @@
 use super::push::push;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::background::{ListBudget, ListTooLong};
-use crate::monitoring::introspection::connections::{Connection, by_expiry};
+use crate::monitoring::introspection::connections::{ConnectionDetails, by_expiry};
 use crate::monitoring::introspection::sessions::{Expiries, Global, Sessions};
 use crate::support::printable::printable;
 use std::collections::BTreeMap;
@@ -65,7 +65,7 @@ fn push_ephemerals(out: &mut String, ephemerals: &BTreeMap<SessionId, Vec<Arc<st
     }
 }
 
-fn push_connections(out: &mut String, connections: &[Connection]) {
+fn push_connections(out: &mut String, connections: &[ConnectionDetails]) {
     let groups = by_expiry(connections);
     push(out, format_args!("Connections dump:\nConnections Sets ({})/({}):\n", groups.len(), connections.len()));
     for (at, connections) in groups {
@@ -91,8 +91,8 @@ mod tests {
 
     const SESSION: SessionId = SessionId(0x0100_003c_c7b3_00c0);
 
-    fn connection(port: u16, session: Option<SessionId>, expires: i64) -> Connection {
-        Connection {
+    fn connection(port: u16, session: Option<SessionId>, expires: i64) -> ConnectionDetails {
+        ConnectionDetails {
             secure: false,
             remote: SocketAddr::from(([127, 0, 0, 1], port)),
             interest: 1,

@@ -1,7 +1,7 @@
 //! Keeps long responses to four-letter words and AdminServer commands from delaying clients.
 //!
 //! Such a response is made on tokio's pool for blocking work, reads the tree in steps, and shares its core (see
-//! [`pace`]). Each kind of work has its own `Queue`, so that a slow kind doesn't delay a quick one.
+//! [`pace`]). Each kind of work has its own `JobQueue`, so that a slow kind doesn't delay a quick one.
 
 use super::pace::{self, give_way};
 use crate::context::ServerContext;
@@ -14,33 +14,33 @@ use zebu_protocol::server::ReadStore;
 pub(super) const STEP: usize = 1024;
 
 /// Runs one job at a time, so that many requests can't take all cores or memory.
-pub struct Queue(Mutex<()>);
+pub struct JobQueue(Mutex<()>);
 
 /// For health checks and metrics. The time that they take grows only with the number of connections.
-pub static QUICK: Queue = Queue(Mutex::const_new(()));
+pub static QUICK: JobQueue = JobQueue(Mutex::const_new(()));
 
 /// For the sizes of directories. A disk may hang, and metrics must still be answered then.
-pub static DISK: Queue = Queue(Mutex::const_new(()));
+pub static DISK: JobQueue = JobQueue(Mutex::const_new(()));
 
 /// For the free space, which must not wait for the sizes of directories.
-pub(super) static SPACE: Queue = Queue(Mutex::const_new(()));
+pub(super) static SPACE: JobQueue = JobQueue(Mutex::const_new(()));
 
 /// For lists of watches and ephemerals, which may take seconds.
-pub static SLOW: Queue = Queue(Mutex::const_new(()));
+pub static SLOW: JobQueue = JobQueue(Mutex::const_new(()));
 
 /// For reading a single znode. A user of the lab is waiting for the result.
-pub static TREE: Queue = Queue(Mutex::const_new(()));
+pub static TREE: JobQueue = JobQueue(Mutex::const_new(()));
 
 /// For checks of every ACL.
-pub static ACLS: Queue = Queue(Mutex::const_new(()));
+pub static ACLS: JobQueue = JobQueue(Mutex::const_new(()));
 
 /// For searches in the tree and in the log.
-pub static SCAN: Queue = Queue(Mutex::const_new(()));
+pub static SCAN: JobQueue = JobQueue(Mutex::const_new(()));
 
 /// For the sizes of subtrees. The lab asks for them regularly, which must not delay a user's search.
-pub static SIZES: Queue = Queue(Mutex::const_new(()));
+pub static SIZES: JobQueue = JobQueue(Mutex::const_new(()));
 
-impl Queue {
+impl JobQueue {
     /// Runs `job` when it is its turn.
     pub async fn run<T: Send + 'static>(
         &'static self,

@@ -16,7 +16,7 @@ const READ_INTEREST: u8 = 1;
 
 /// The details of one connection.
 #[derive(Clone, Copy, Debug)]
-pub struct Connection {
+pub struct ConnectionDetails {
     /// The client's address.
     pub remote: SocketAddr,
     /// Whether it uses TLS.
@@ -83,7 +83,7 @@ impl ServerContext {
 
     /// The open connections, oldest first. `asking` is the connection that sent the four-letter word. As in Apache's
     /// server, it has no interest bits, and the word counts as a received packet.
-    pub fn connections(&self, asking: Option<ClientConnId>) -> Vec<Connection> {
+    pub fn connections(&self, asking: Option<ClientConnId>) -> Vec<ConnectionDetails> {
         let started_ms =
             crate::support::clock::wall_millis().saturating_sub_unsigned(self.metrics.millis(Instant::now()));
         let sessionless_ms = i64::try_from(self.cfg.timeouts.sessionless_timeout.as_millis()).unwrap_or(i64::MAX);
@@ -102,7 +102,7 @@ impl ServerContext {
                 0 => conn.established.saturating_add(sessionless_ms),
                 timeout_ms => heard_ms.saturating_add(timeout_ms),
             };
-            Connection {
+            ConnectionDetails {
                 remote: conn.remote,
                 secure: conn.transport != Transport::Plain,
                 interest: if asks { 0 } else { READ_INTEREST },
@@ -118,8 +118,8 @@ impl ServerContext {
 }
 
 /// Groups connections by the second in which they time out (milliseconds since 1970).
-pub fn by_expiry(connections: &[Connection]) -> BTreeMap<i64, Vec<Connection>> {
-    let mut groups: BTreeMap<i64, Vec<Connection>> = BTreeMap::new();
+pub fn by_expiry(connections: &[ConnectionDetails]) -> BTreeMap<i64, Vec<ConnectionDetails>> {
+    let mut groups: BTreeMap<i64, Vec<ConnectionDetails>> = BTreeMap::new();
     for connection in connections {
         // Rounded up, so that no connection ends before the reported time.
         let second = connection.expires.div_euclid(1000).saturating_add(1).saturating_mul(1000);

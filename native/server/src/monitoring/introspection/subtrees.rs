@@ -44,12 +44,12 @@ struct Walk<'a> {
     /// Of the latest znode. It is empty for the root.
     path: String,
     /// From the root down.
-    parents: Vec<Parent>,
+    parents: Vec<VisitedParent>,
     ranking: Ranking,
 }
 
 /// A znode whose children are being visited.
-struct Parent {
+struct VisitedParent {
     path_bytes: usize,
     may_be_named: bool,
     /// The length of the start of its path that may be named.
@@ -60,7 +60,7 @@ struct Parent {
     waiting: Vec<String>,
 }
 
-impl Parent {
+impl VisitedParent {
     fn next_child(&mut self) -> Option<String> {
         if self.waiting.is_empty() {
             self.waiting.extend(self.children.block(self.next_block)?.map(String::from));
@@ -88,7 +88,7 @@ impl Walk<'_> {
             self.path.truncate(parent.path_bytes);
             self.path.push('/');
             self.path.push_str(&name);
-            let Parent { named_bytes, may_be_named, .. } = *parent;
+            let VisitedParent { named_bytes, may_be_named, .. } = *parent;
             self.visit(named_bytes, may_be_named);
         }
         true
@@ -115,7 +115,14 @@ impl Walk<'_> {
         }
         if let Some(children) = children {
             let waiting = Vec::new();
-            self.parents.push(Parent { path_bytes, may_be_named, named_bytes, children, next_block: 0, waiting });
+            self.parents.push(VisitedParent {
+                path_bytes,
+                may_be_named,
+                named_bytes,
+                children,
+                next_block: 0,
+                waiting,
+            });
         }
     }
 }

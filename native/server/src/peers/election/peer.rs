@@ -101,7 +101,7 @@ pub struct Rules {
 pub struct Peer {
     pub id: ServerId,
     addresses: Mutex<KnownAddresses>,
-    slot: Mutex<Slot>,
+    slot: Mutex<PeerSlot>,
     /// Signals that there is something to send or a connection to open.
     wake: Notify,
     /// Signals a new connection.
@@ -114,7 +114,7 @@ pub struct Peer {
 
 /// The connection to a peer and what waits to be sent.
 #[derive(Default)]
-struct Slot {
+struct PeerSlot {
     /// The newest notification that is not sent yet.
     waiting: Option<Bytes>,
     /// An inquiry to send in addition.
@@ -144,7 +144,7 @@ struct Slot {
     client_ports: Option<ClientPorts>,
 }
 
-impl Slot {
+impl PeerSlot {
     fn inquiry_timeout(&self) -> Duration {
         INQUIRY_TIMEOUT.saturating_mul(2_u32.saturating_pow(self.silent_connections)).min(MAX_INQUIRY_TIMEOUT)
     }
@@ -467,7 +467,7 @@ impl Peer {
     ///
     /// The system closes the sockets of a killed process one after the other. So its port may take the call, and then
     /// reset it. Only the next call is refused. Without that refusal, an election would wait for the peer's vote.
-    fn repeat_check(&self, slot: &mut Slot) {
+    fn repeat_check(&self, slot: &mut PeerSlot) {
         if !slot.may_have_stopped {
             return;
         }

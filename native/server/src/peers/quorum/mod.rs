@@ -22,7 +22,7 @@ use super::link_check;
 use super::peer_listener::{PeerListener, PeerPort};
 use super::peer_security::{HandshakeError, PeerSecurity, within};
 use crate::config_file::{ServerLine, ZooCfg};
-use crate::metrics::observers::Transport;
+use crate::metrics::observers::QuorumStatistics;
 use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener};
 use crate::net::refusals::Refusals;
@@ -268,8 +268,8 @@ impl<Q: Send + 'static> Quorum<Q> {
     }
 
     /// The peer's address and what waits for it, if the connection is open.
-    pub fn transport(&self, conn: ConnId) -> Option<Transport> {
-        self.shared.open.lock().get(&conn).map(|queue| Transport {
+    pub fn transport(&self, conn: ConnId) -> Option<QuorumStatistics> {
+        self.shared.open.lock().get(&conn).map(|queue| QuorumStatistics {
             remote_socket_address: queue.remote,
             queued_packets: queue.backlog.packets.load(Relaxed),
             queued_packets_size: queue.backlog.bytes.load(Relaxed),

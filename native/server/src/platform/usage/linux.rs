@@ -1,6 +1,6 @@
 //! Reads `/proc`.
 
-use super::Memory;
+use super::ProcessMemory;
 use nix::time::{ClockId, clock_gettime};
 use nix::unistd::{SysconfVar, sysconf};
 use std::ffi::c_long;
@@ -54,12 +54,12 @@ pub fn cpu_time(pid: u32) -> io::Result<Duration> {
 }
 
 /// The memory of this process.
-pub fn own_memory() -> io::Result<Memory> {
+pub fn own_memory() -> io::Result<ProcessMemory> {
     read("self/status", memory_in)
 }
 
 /// The memory of a process.
-pub fn memory(pid: u32) -> io::Result<Memory> {
+pub fn memory(pid: u32) -> io::Result<ProcessMemory> {
     read(&format!("{pid}/status"), memory_in)
 }
 
@@ -73,9 +73,9 @@ fn read<T>(file: &str, parse: impl FnOnce(&str) -> Option<T>) -> io::Result<T> {
     parse(&fs::read_to_string(&path)?).ok_or_else(|| io::Error::other(format!("{path} has an unknown format")))
 }
 
-fn memory_in(status: &str) -> Option<Memory> {
+fn memory_in(status: &str) -> Option<ProcessMemory> {
     let size = |key| size_after(status, key);
-    Some(Memory { resident: size("VmRSS:")?, peak_resident: size("VmHWM:"), mapped: size("VmSize:")? })
+    Some(ProcessMemory { resident: size("VmRSS:")?, peak_resident: size("VmHWM:"), mapped: size("VmSize:")? })
 }
 
 /// The sum of utime, stime, cutime and cstime in `/proc/PID/stat`. The name in parentheses may contain any characters.

@@ -12,7 +12,7 @@ pub use other::*;
 
 /// The memory of a process.
 #[derive(Clone, Copy, Debug)]
-pub struct Memory {
+pub struct ProcessMemory {
     /// What it has in RAM.
     pub resident: u64,
     /// The most that it has ever had in RAM. Only known on Linux.

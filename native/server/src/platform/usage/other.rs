@@ -1,6 +1,6 @@
 //! Asks macOS or Windows, with the crate `sysinfo`.
 
-use super::Memory;
+use super::ProcessMemory;
 use std::io;
 use std::time::Duration;
 use sysinfo::{MemoryRefreshKind, Pid, Process, ProcessRefreshKind, ProcessesToUpdate, System};
@@ -46,13 +46,13 @@ pub fn cpu_time(pid: u32) -> io::Result<Duration> {
 }
 
 /// The memory of this process.
-pub fn own_memory() -> io::Result<Memory> {
+pub fn own_memory() -> io::Result<ProcessMemory> {
     memory(std::process::id())
 }
 
 /// The memory of a process.
-pub fn memory(pid: u32) -> io::Result<Memory> {
-    read(pid, ProcessRefreshKind::nothing().with_memory(), |process| Memory {
+pub fn memory(pid: u32) -> io::Result<ProcessMemory> {
+    read(pid, ProcessRefreshKind::nothing().with_memory(), |process| ProcessMemory {
         resident: process.memory(),
         peak_resident: None,
         mapped: process.virtual_memory(),

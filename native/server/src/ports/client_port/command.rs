@@ -2,7 +2,7 @@
 
 use crate::context::ServerContext;
 use crate::monitoring::admin;
-use crate::net::http::{self, ClientSubject, Stream};
+use crate::net::http::{self, ClientSubject, HttpStream};
 use crate::net::places::Place;
 use std::io::{self, Cursor};
 use std::net::SocketAddr;
@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt as _, join, split};
 
 /// A connection that has sent [`zebu_live::hosts::WORD`].
 pub(super) struct CommandCall {
-    pub stream: Box<dyn Stream>,
+    pub stream: Box<dyn HttpStream>,
     pub subject: ClientSubject,
     /// What has been read after the word.
     pub start: Vec<u8>,

@@ -1,7 +1,7 @@
 //! The client port: accepts connections and checks their limits.
 
 use super::command::CommandCall;
-use super::connection::stream::Stream;
+use super::connection::stream::ClientStream;
 use super::connection::{Connection, Served};
 use super::probe::Probe;
 use crate::clients::client_conns::Transport;
@@ -240,7 +240,7 @@ impl Admitted {
         }
     }
 
-    async fn serve_encrypted(mut self, mut stream: impl Stream + 'static, subject: Option<String>) {
+    async fn serve_encrypted(mut self, mut stream: impl ClientStream + 'static, subject: Option<String>) {
         let transport = if subject.is_some() { Transport::MutualTls } else { Transport::Tls };
         let mut connection = self.open(transport, subject.clone());
         match connection.serve(&mut stream).await {

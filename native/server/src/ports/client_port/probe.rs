@@ -5,7 +5,7 @@ use super::command::CommandCall;
 use crate::clients::client_conns::Transport;
 use crate::context::ServerContext;
 use crate::monitoring::four_letter;
-use crate::net::http::{ClientSubject, Scheme, Stream};
+use crate::net::http::{ClientSubject, HttpStream, Scheme};
 use crate::net::places::{Activity, Place};
 use std::io;
 use std::net::SocketAddr;
@@ -32,7 +32,7 @@ const UNLISTED: ClientConnId = ClientConnId(0);
 
 /// A connection that has sent one of the words.
 pub(super) struct Probe {
-    stream: Box<dyn Stream>,
+    stream: Box<dyn HttpStream>,
     request: Request,
 }
 
@@ -101,7 +101,7 @@ impl Probe {
 }
 
 /// Reads a word, and the next byte if it has come with the word.
-async fn read_first_bytes(stream: &mut Box<dyn Stream>) -> Option<Vec<u8>> {
+async fn read_first_bytes(stream: &mut Box<dyn HttpStream>) -> Option<Vec<u8>> {
     let mut bytes = [0; view::REQUEST.len()];
     let mut length = 0;
     while length < WORDS[0].len() {

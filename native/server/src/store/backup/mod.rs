@@ -2,7 +2,7 @@
 
 pub mod past_state;
 
-use crate::store::snapshots::{Parts, SnapshotFile, Unusable};
+use crate::store::snapshots::{SnapshotFile, SnapshotParts, Unusable};
 use bytes::Bytes;
 use std::collections::HashSet;
 use std::fmt;
@@ -93,7 +93,7 @@ impl BackupFacts {
     ///
     /// # Errors
     /// It can't be read, or can't be used without a log.
-    pub fn gather(mut parts: Parts<'_>) -> Result<BackupFacts, Unusable> {
+    pub fn gather(mut parts: SnapshotParts<'_>) -> Result<BackupFacts, Unusable> {
         let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, digest::Sum::default(), 0, 0);
         let (mut modified_ms, mut znode_bytes) = (0_i64, 0);
         let mut acl_keys = HashSet::from([acl::OPEN]);
@@ -177,7 +177,7 @@ mod tests {
     use zebu_protocol::disk::snapshot::{SnapshotDigest, SnapshotWriter};
 
     fn open(bytes: &[u8]) -> Result<BackupFacts, Unusable> {
-        BackupFacts::gather(Parts::of_stream(bytes, "backup".as_ref())?)
+        BackupFacts::gather(SnapshotParts::of_stream(bytes, "backup".as_ref())?)
     }
 
     #[test]

@@ -13,8 +13,8 @@ use crate::support::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 use zebu_protocol::id::Zxid;
-use zebu_protocol::recovery::manifest::{Required, State};
-use zebu_protocol::recovery::verdict::{Company, Findings, History, Readable, Records};
+use zebu_protocol::recovery::manifest::{FilesState, Required};
+use zebu_protocol::recovery::verdict::{Company, Findings, ReadHistory, Readable, Records};
 use zebu_protocol::tree::{DigestCheck, Tree, digest};
 use zebu_protocol::wire::snapshot_body::StatPersisted;
 use zebu_protocol::wire::txn::{Txn, TxnHeader};
@@ -103,7 +103,7 @@ pub fn rebuild(folders: &Folders, until: Until, allow_fuzzy: bool) -> Result<Pas
         return Err(PastStateError::Installing(folders.snapshots.clone(), state.zxid()));
     }
     let records = manifest::read_records(folders)?;
-    if let State::Unfinished(command) = &records.manifest.state {
+    if let FilesState::Unfinished(command) = &records.manifest.state {
         return Err(PastStateError::Unfinished(folders.snapshots.clone(), command.clone()));
     }
     if files::snapshots(&folders.snapshots)?.is_empty() && kept::has_only_proposals(&folders.logs) {
@@ -140,7 +140,7 @@ pub fn rebuild(folders: &Folders, until: Until, allow_fuzzy: bool) -> Result<Pas
 
 /// Why a member would not start with the history up to `last`, although all of it can be read.
 fn doubt_of_a_start(folders: &Folders, records: &Records, last: Zxid) -> Option<String> {
-    let history = History::Readable(Readable { last, has_snapshot: true, has_znodes: true, is_doubtful: false });
+    let history = ReadHistory::Readable(Readable { last, has_snapshot: true, has_znodes: true, is_doubtful: false });
     let fault = Findings { records: records.clone(), history }.fault(Company::OtherVoters)?;
     Some(format!("{}; transactions may be missing", describe_fault(&fault, folders)))
 }

@@ -22,18 +22,18 @@ const SUFFIX: &str = ".snapshot";
 /// A data directory that was removed or unmounted often can't be written any more. Under systemd that even holds after
 /// somebody has created it again.
 #[derive(Debug)]
-pub struct Places(Vec<PathBuf>);
+pub struct BackupDirectories(Vec<PathBuf>);
 
-impl Places {
+impl BackupDirectories {
     /// `dataDir`, `dataLogDir`, and the directory of `zoo.cfg` if that is known.
-    pub fn new(data_dir: &Path, log_dir: &Path, config: Option<&Path>) -> Places {
+    pub fn new(data_dir: &Path, log_dir: &Path, config: Option<&Path>) -> BackupDirectories {
         let mut dirs: Vec<PathBuf> = Vec::new();
         for dir in [data_dir, log_dir].into_iter().chain(config.map(files::folder_of)) {
             if !dirs.iter().any(|known| known == dir || files::is_same(known, dir)) {
                 dirs.push(dir.into());
             }
         }
-        Places(dirs)
+        BackupDirectories(dirs)
     }
 
     pub(crate) fn dirs(&self) -> &[PathBuf] {

@@ -51,7 +51,7 @@ pub enum OldData {
 }
 
 /// The files of one folder that are set aside.
-struct Part<'a> {
+struct KeptPart<'a> {
     dir: &'a Path,
     files: Vec<PathBuf>,
 }
@@ -68,14 +68,19 @@ pub fn keep_all(folders: &Folders, zxid: Zxid) -> Result<Option<PathBuf>, FileEr
     }
 
     let why = format!("the state at {zxid} replaces this server's data, and may not contain all of it");
-    keep(Part { dir: &folders.snapshots, files: snapshots }, Part { dir: &folders.logs, files: logs }, zxid, &why)
+    keep(
+        KeptPart { dir: &folders.snapshots, files: snapshots },
+        KeptPart { dir: &folders.logs, files: logs },
+        zxid,
+        &why,
+    )
 }
 
 /// Sets one log file aside, before an operator cuts it after `zxid`. Returns its new name.
 pub fn keep_log(path: &Path, zxid: Zxid) -> Result<Option<PathBuf>, FileError> {
     let dir = files::folder_of(path);
     let why = format!("removing the transactions after {zxid}");
-    let folder = keep(Part { dir, files: Vec::new() }, Part { dir, files: vec![path.into()] }, zxid, &why)?;
+    let folder = keep(KeptPart { dir, files: Vec::new() }, KeptPart { dir, files: vec![path.into()] }, zxid, &why)?;
     Ok(folder.map(|folder| place_in(&folder, path)))
 }
 
@@ -90,7 +95,7 @@ pub(in crate::store) fn keep_tail(snapshot_dir: &Path, log_dir: &Path, to: Zxid)
     let why = format!(
         "removing the transactions after {to}, which the leader doesn't have (normal after the failure of a leader)"
     );
-    keep(Part { dir: snapshot_dir, files: snapshots }, Part { dir: log_dir, files: logs }, to, &why).map(drop)
+    keep(KeptPart { dir: snapshot_dir, files: snapshots }, KeptPart { dir: log_dir, files: logs }, to, &why).map(drop)
 }
 
 /// Sets only the transactions after `shared` aside, since the leader has all others. If the log doesn't have them all,
@@ -142,7 +147,12 @@ fn new_unfinished_folder(dir: &Path) -> Result<PathBuf, FileError> {
     Ok(folder)
 }
 
-fn keep(mut snapshots: Part<'_>, mut logs: Part<'_>, zxid: Zxid, why: &str) -> Result<Option<PathBuf>, FileError> {
+fn keep(
+    mut snapshots: KeptPart<'_>,
+    mut logs: KeptPart<'_>,
+    zxid: Zxid,
+    why: &str,
+) -> Result<Option<PathBuf>, FileError> {
     if snapshots.files.is_empty() && logs.files.is_empty() {
         return Ok(None);
     }
@@ -179,7 +189,7 @@ fn keep(mut snapshots: Part<'_>, mut logs: Part<'_>, zxid: Zxid, why: &str) -> R
     Ok(Some(folder))
 }
 
-impl Part<'_> {
+impl KeptPart<'_> {
     fn is_in(&self, name: &str) -> bool {
         let folder = self.dir.join(name);
         folder.exists() && self.files.iter().all(|file| files::is_same(file, &place_in(&folder, file)))

@@ -3,7 +3,7 @@
 use zebu_protocol::config::{Ensemble, Membership};
 use zebu_protocol::disk::epoch_file::{ACCEPTED, CURRENT};
 use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
-use zebu_protocol::recovery::manifest::{Claim, DataSetId, FileIdentity, MissedMembers, RecordedEpoch, State};
+use zebu_protocol::recovery::manifest::{Claim, DataSetId, FileIdentity, FilesState, MissedMembers, RecordedEpoch};
 use zebu_protocol::recovery::verdict::Epochs;
 
 /// The last line of `zebu.damage`, once the other files are a leader's.
@@ -59,11 +59,11 @@ pub(super) fn log_index(text: &str) -> Option<LogIndex> {
 }
 
 /// `zebu.damage`: a description of the damage.
-pub(super) fn damage(bytes: &[u8]) -> State {
+pub(super) fn damage(bytes: &[u8]) -> FilesState {
     let text = String::from_utf8_lossy(bytes);
     match text.strip_suffix(REPLACED) {
-        Some(fact) => State::Copying(fact.trim().into()),
-        None => State::Repairing(text.trim().into()),
+        Some(fact) => FilesState::Copying(fact.trim().into()),
+        None => FilesState::Repairing(text.trim().into()),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The commands with which an operator changes the files of a stopped server.
 //!
 //! Each one checks first, and prepares what it can without a change. It then writes its own command line into the
-//! manifest, as [`State::Unfinished`]. From there on no server starts, until the command has been finished or repeated.
+//! manifest, as [`FilesState::Unfinished`]. From there on no server starts, until the command has been finished or repeated.
 
 pub mod move_log;
 pub mod replace;
@@ -12,7 +12,7 @@ use crate::store::manifest;
 use crate::support::files::FileError;
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
-use zebu_protocol::recovery::manifest::State;
+use zebu_protocol::recovery::manifest::FilesState;
 use zebu_protocol::recovery::verdict::Records;
 
 /// How long a server may take to accept a connection before it counts as stopped.
@@ -67,8 +67,8 @@ fn has_data(records: &Records) -> bool {
 /// The command that was interrupted, if there is one.
 fn unfinished(records: &Records) -> Option<&str> {
     match &records.manifest.state {
-        State::Unfinished(command) => Some(command),
-        State::Normal | State::Repairing(_) | State::Copying(_) | State::Clearing => None,
+        FilesState::Unfinished(command) => Some(command),
+        FilesState::Normal | FilesState::Repairing(_) | FilesState::Copying(_) | FilesState::Clearing => None,
     }
 }
 

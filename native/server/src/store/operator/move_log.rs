@@ -17,7 +17,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use zebu_protocol::id::ServerId;
-use zebu_protocol::recovery::manifest::State;
+use zebu_protocol::recovery::manifest::FilesState;
 use zebu_protocol::recovery::verdict::{Fault, Records};
 
 /// The beginning of this command, as the manifest names it while it is unfinished.
@@ -110,7 +110,7 @@ impl LogMove {
     }
 
     fn is_unfinished(&self) -> bool {
-        matches!(self.manifest.state, State::Unfinished(_))
+        matches!(self.manifest.state, FilesState::Unfinished(_))
     }
 
     fn list_files(&mut self) -> Result<(), FileError> {
@@ -207,7 +207,7 @@ impl LogMove {
 
         if !self.is_unfinished() {
             self.stage()?;
-            self.manifest.state = State::Unfinished(self.command.clone());
+            self.manifest.state = FilesState::Unfinished(self.command.clone());
             manifest::write(&self.target, &mut self.manifest)?;
         }
         self.put_copies_in_place()?;
@@ -217,7 +217,7 @@ impl LogMove {
         }
 
         self.manifest.claim = manifest::claim(&self.target, self.owner, self.manifest.claim.data_set);
-        self.manifest.state = State::Normal;
+        self.manifest.state = FilesState::Normal;
         Ok(manifest::write(&self.target, &mut self.manifest)?)
     }
 

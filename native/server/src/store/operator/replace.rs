@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names::{self, Compression};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::lineage::Lineage;
-use zebu_protocol::recovery::manifest::{Required, State};
+use zebu_protocol::recovery::manifest::{FilesState, Required};
 use zebu_protocol::recovery::verdict::{EpochFile, Mismatch, Records};
 use zebu_protocol::tree::Tree;
 
@@ -124,7 +124,7 @@ impl Replacement {
         let has_epochs =
             *accepted != EpochFile::Missing || *current != EpochFile::Missing || manifest.accepted.is_some();
         let has_floor = manifest.required.as_ref().is_some_and(|required| required.floor() > Zxid::ZERO);
-        !self.has_data && !has_epochs && !has_floor && manifest.state == State::Normal
+        !self.has_data && !has_epochs && !has_floor && manifest.state == FilesState::Normal
     }
 
     /// Whether a command that begins with these words was interrupted.
@@ -195,7 +195,7 @@ impl Replacement {
         // The members are not data: without them, the server could found an ensemble with an old list.
         let Manifest { sequence, claim, members, .. } = self.records.manifest.clone();
         let mut next =
-            Manifest { sequence, claim, members, state: State::Unfinished(command.into()), ..Manifest::default() };
+            Manifest { sequence, claim, members, state: FilesState::Unfinished(command.into()), ..Manifest::default() };
         manifest::write(folders, &mut next)?;
 
         folders.new_mark().remove()?;
@@ -209,7 +209,7 @@ impl Replacement {
     fn finish(&self, next: &mut Manifest) -> Result<(), FileError> {
         // If a disk was not mounted, its old files must not count as a part of the new data.
         next.claim = manifest::claim(self.folders(), self.id, None);
-        next.state = State::Normal;
+        next.state = FilesState::Normal;
         manifest::write(self.folders(), next)
     }
 }

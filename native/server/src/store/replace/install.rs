@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use tracing::{info, warn};
 use zebu_protocol::disk::names::{self, Compression};
 use zebu_protocol::id::Zxid;
-use zebu_protocol::recovery::manifest::{Required, State};
+use zebu_protocol::recovery::manifest::{FilesState, Required};
 use zebu_protocol::tree::{DigestCheck, Tree};
 
 const PREFIX: &str = "install.";
@@ -43,7 +43,7 @@ pub fn install(manifest: &ManifestKeeper, state: Begun, old: OldData) -> Result<
     let repair = manifest.read(|manifest| manifest.state.clone());
     match old {
         // Nothing is known about damaged files.
-        _ if matches!(repair, State::Repairing(_)) => keep_what_fits(folders, &state)?,
+        _ if matches!(repair, FilesState::Repairing(_)) => keep_what_fits(folders, &state)?,
         OldData::Contained => {}
         OldData::SharedUpto(shared) => kept::keep_proposals(folders, shared)?,
         OldData::Differing => keep_what_fits(folders, &state)?,
@@ -63,8 +63,8 @@ pub fn install_file(manifest: &ManifestKeeper, zxid: Zxid, file: &Path) -> Resul
 fn replace(manifest: &ManifestKeeper, state: Begun) -> Result<(), FileError> {
     manifest.commit(|manifest| {
         manifest.required = Some(Required::default());
-        if let State::Repairing(damage) = &manifest.state {
-            manifest.state = State::Copying(damage.clone());
+        if let FilesState::Repairing(damage) = &manifest.state {
+            manifest.state = FilesState::Copying(damage.clone());
         }
     })?;
 

@@ -1,7 +1,7 @@
 //! Opens snapshots that users hand in. They may have any name, or come from a pipe.
 
 use super::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
-use super::{Parts, SnapshotFile, Unusable};
+use super::{SnapshotFile, SnapshotParts, Unusable};
 use crate::support::files::{FileError, ReadAhead};
 use crate::support::user_file;
 use std::fs::File;
@@ -45,7 +45,7 @@ impl SnapshotFile {
         // It is checked on the way, so that other input ends at once and doesn't fill the disk.
         let mut copier = Copier { input, copy: &file, failure: None };
         let checked =
-            read_to_end(Parts::new(&mut copier, compression, SnapshotReader::new().with_only_acl_keys(), path));
+            read_to_end(SnapshotParts::new(&mut copier, compression, SnapshotReader::new().with_only_acl_keys(), path));
         if let Some(error) = copier.failure {
             return Err(FileError::new("can't copy the input to a temporary file in", temp_dir)(error).into());
         }
@@ -53,14 +53,14 @@ impl SnapshotFile {
     }
 }
 
-impl<'a> Parts<'a> {
+impl<'a> SnapshotParts<'a> {
     /// The parts of a snapshot that passes by once. Of the ACLs they have only the keys.
     ///
     /// # Errors
     /// `input` can't be read.
-    pub fn of_stream(input: impl Read + Send + 'a, name: &'a Path) -> Result<Parts<'a>, FileError> {
+    pub fn of_stream(input: impl Read + Send + 'a, name: &'a Path) -> Result<SnapshotParts<'a>, FileError> {
         let (compression, input) = peek(input, name)?;
-        Ok(Parts::new(input, compression, SnapshotReader::new().with_only_acl_keys(), name))
+        Ok(SnapshotParts::new(input, compression, SnapshotReader::new().with_only_acl_keys(), name))
     }
 }
 
@@ -87,7 +87,7 @@ fn peek<R: Read>(mut input: R, name: &Path) -> Result<(Compression, impl Read + 
     Ok((compression, io::Cursor::new(start).chain(input)))
 }
 
-fn read_to_end(mut parts: Parts<'_>) -> Result<(), Unusable> {
+fn read_to_end(mut parts: SnapshotParts<'_>) -> Result<(), Unusable> {
     while !matches!(parts.next_part()?, SnapshotPart::End(_)) {}
     Ok(())
 }

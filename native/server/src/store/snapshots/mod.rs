@@ -165,14 +165,14 @@ impl SnapshotFile {
     ///
     /// # Errors
     /// The file can't be read.
-    pub fn parts(&self) -> Result<Parts<'_>, FileError> {
+    pub fn parts(&self) -> Result<SnapshotParts<'_>, FileError> {
         self.parts_of(SnapshotReader::new().with_only_acl_keys())
     }
 
-    fn parts_of(&self, reader: SnapshotReader) -> Result<Parts<'_>, FileError> {
+    fn parts_of(&self, reader: SnapshotReader) -> Result<SnapshotParts<'_>, FileError> {
         let mut file = &self.file;
         file.rewind().map_err(FileError::new("can't read", &self.path))?;
-        Ok(Parts::new(file, self.compression, reader, &self.path))
+        Ok(SnapshotParts::new(file, self.compression, reader, &self.path))
     }
 
     /// Its size without compression, or `None` if that is more than `most` bytes. Nothing is kept in memory.
@@ -239,26 +239,26 @@ fn memory_of(node: &SnapshotNode) -> usize {
 }
 
 /// Iterates over the parts of a snapshot file.
-pub struct Parts<'a> {
+pub struct SnapshotParts<'a> {
     input: Box<dyn Read + Send + 'a>,
     reader: SnapshotReader,
     piece: Vec<u8>,
     path: &'a Path,
 }
 
-impl<'a> Parts<'a> {
+impl<'a> SnapshotParts<'a> {
     fn new(
         input: impl Read + Send + 'a,
         compression: Compression,
         reader: SnapshotReader,
         path: &'a Path,
-    ) -> Parts<'a> {
+    ) -> SnapshotParts<'a> {
         let input = BufReader::with_capacity(AT_ONCE, input);
         let input: Box<dyn Read + Send + 'a> = match compression {
             Compression::None => Box::new(input),
             Compression::Gzip | Compression::Snappy => Box::new(decompress(input, compression).take(MAX_UNPACKED)),
         };
-        Parts { input, reader, piece: vec![0; AT_ONCE], path }
+        SnapshotParts { input, reader, piece: vec![0; AT_ONCE], path }
     }
 
     /// The next part; the last one is [`SnapshotPart::End`].

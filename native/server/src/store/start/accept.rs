@@ -14,9 +14,9 @@ use crate::support::files::{FileError, ReadAhead};
 use std::path::PathBuf;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::lineage::Lineage;
-use zebu_protocol::recovery::manifest::{Required, State};
+use zebu_protocol::recovery::manifest::{FilesState, Required};
 use zebu_protocol::recovery::verdict::{
-    Company, Epochs, Fault, Findings, History, Misplaced, Records, Refusal, Verdict, judge,
+    Company, Epochs, Fault, Findings, Misplaced, ReadHistory, Records, Refusal, Verdict, judge,
 };
 
 /// The beginning of this command, as the manifest names it while it is unfinished.
@@ -73,11 +73,11 @@ impl Acceptance {
         drop(survey.data);
 
         let (part, last, known) = match history {
-            History::Readable(history) if !is_doubtful => (None, history.last, history.last),
-            History::Readable(history) => {
+            ReadHistory::Readable(history) if !is_doubtful => (None, history.last, history.last),
+            ReadHistory::Readable(history) => {
                 (Some(ReadablePart::find(folders, &records, cfg)?), history.last, history.last)
             }
-            History::Unreadable(end) => {
+            ReadHistory::Unreadable(end) => {
                 let part = ReadablePart::find(folders, &records, cfg)?;
                 let last = part.last;
                 (Some(part), last, end.known)
@@ -101,7 +101,7 @@ impl Acceptance {
 
     /// Whether a start would find nothing wrong.
     pub fn has_no_finding(&self) -> bool {
-        let is_normal = self.records.manifest.state == State::Normal;
+        let is_normal = self.records.manifest.state == FilesState::Normal;
         let is_own = self.other_owner.is_none() && !self.leaves_ensemble;
         is_normal && is_own && self.damage.is_none() && !self.keeps_log_after_restore
     }
@@ -130,7 +130,7 @@ impl Acceptance {
         if let Some(part) = &self.part {
             kept = kept::keep_all(folders, self.last)?;
             // Without its damaged end, the log would look complete before the epochs fit it.
-            next.state = State::Unfinished(format!("{COMMAND} {}", cfg.config_word()));
+            next.state = FilesState::Unfinished(format!("{COMMAND} {}", cfg.config_word()));
             manifest::write(folders, &mut next)?;
             part.remove_the_rest(folders)?;
         }
@@ -142,7 +142,7 @@ impl Acceptance {
         }
         next.accepted = accepted;
         next.current = current;
-        next.state = State::Normal;
+        next.state = FilesState::Normal;
         next.required.get_or_insert_default().end_at(self.last);
         manifest::write(folders, &mut next)?;
 
@@ -195,7 +195,7 @@ impl Acceptance {
 fn require_acceptable(survey: &DiskSurvey, cfg: &StartCfg) -> Result<(), AcceptError> {
     let refuse = |refusal| Err(AcceptError::Refused(survey.explain(&refusal, cfg.config_word())));
     let records = &survey.findings.records;
-    if let State::Unfinished(command) = &records.manifest.state
+    if let FilesState::Unfinished(command) = &records.manifest.state
         && !command.starts_with(COMMAND)
     {
         return refuse(Refusal::Unfinished(command.clone()));
@@ -220,8 +220,8 @@ fn require_acceptable(survey: &DiskSurvey, cfg: &StartCfg) -> Result<(), AcceptE
     Ok(())
 }
 
-fn is_loss_unknown(fault: Option<&Fault>, history: History, is_doubtful: bool) -> bool {
-    let hides_its_end = matches!(history, History::Unreadable(survey) if survey.end.is_none());
+fn is_loss_unknown(fault: Option<&Fault>, history: ReadHistory, is_doubtful: bool) -> bool {
+    let hides_its_end = matches!(history, ReadHistory::Unreadable(survey) if survey.end.is_none());
     match fault {
         Some(Fault::Mismatch(_) | Fault::NoData(_) | Fault::RepairOpen(_) | Fault::Doubtful) => true,
         Some(Fault::Unreadable | Fault::Behind { .. } | Fault::Epochs(_) | Fault::EpochBehindLog { .. }) | None => {

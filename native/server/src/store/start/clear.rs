@@ -6,7 +6,7 @@ use crate::store::manifest::{self, Manifest};
 use crate::support::files::{self, FileError};
 use tracing::info;
 use zebu_protocol::id::ServerId;
-use zebu_protocol::recovery::manifest::State;
+use zebu_protocol::recovery::manifest::FilesState;
 
 /// Leaves the folders as those of the new server `id`. After a crash at any step, the next start goes on from there.
 pub(super) fn clear(survey: DiskSurvey, id: ServerId) -> Result<(), FileError> {
@@ -17,7 +17,8 @@ pub(super) fn clear(survey: DiskSurvey, id: ServerId) -> Result<(), FileError> {
     let Manifest { sequence, claim, members, mut ended_sessions, .. } = survey.findings.records.manifest;
     ended_sessions.extend(survey.data.and_then(|data| data.only_sessions).unwrap_or_default());
     let claim = manifest::claim(folders, id, claim.data_set);
-    let mut next = Manifest { sequence, claim, state: State::Clearing, members, ended_sessions, ..Manifest::default() };
+    let mut next =
+        Manifest { sequence, claim, state: FilesState::Clearing, members, ended_sessions, ..Manifest::default() };
     manifest::write(folders, &mut next)?;
 
     epochs::remove(&folders.snapshots)?;
@@ -29,6 +30,6 @@ pub(super) fn clear(survey: DiskSurvey, id: ServerId) -> Result<(), FileError> {
         files::sync_dir(files::folder_of(&file))?;
     }
 
-    next.state = State::Normal;
+    next.state = FilesState::Normal;
     manifest::write(folders, &mut next)
 }

@@ -18,7 +18,7 @@ use tracing::{info, warn};
 use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd};
 use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::{Epoch, Zxid};
-use zebu_protocol::recovery::manifest::State;
+use zebu_protocol::recovery::manifest::FilesState;
 use zebu_protocol::recovery::verdict::{Company, Fault, Load, Records};
 use zebu_protocol::server::Recovered;
 use zebu_protocol::tree::replay::Replayed;
@@ -137,8 +137,8 @@ fn update_manifest(
         required: Some(reader.required().clone()),
         ..stored.clone()
     };
-    if verdict.ends_repair || stored.state == State::Clearing {
-        next.state = State::Normal;
+    if verdict.ends_repair || stored.state == FilesState::Clearing {
+        next.state = FilesState::Normal;
     }
 
     let Recorded { accepted, current } = match &verdict.after_time_alone {

@@ -15,7 +15,7 @@ use crate::store::replace::install;
 use crate::support::files::FileError;
 use std::sync::Arc;
 use tracing::{error, warn};
-use zebu_protocol::recovery::manifest::State;
+use zebu_protocol::recovery::manifest::FilesState;
 use zebu_protocol::recovery::verdict::{Company, Epochs, Fault, Records, Repair};
 use zebu_protocol::server::Recovered;
 
@@ -45,7 +45,7 @@ pub(super) fn wait_for_leader(survey: DiskSurvey, verdict: Repair, cfg: &StartCf
     let data_set = if let Fault::Mismatch(_) = fault { None } else { stored.claim.data_set };
     let next = Manifest {
         claim: manifest::claim(&folders, cfg.id, data_set),
-        state: if let Fault::RepairOpen(_) = fault { stored.state.clone() } else { State::Repairing(damage) },
+        state: if let Fault::RepairOpen(_) = fault { stored.state.clone() } else { FilesState::Repairing(damage) },
         required: records.required().cloned(),
         ..stored.clone()
     };

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use zebu_protocol::disk::survey::{Survey, survey_sources};
 use zebu_protocol::id::{SessionId, Zxid};
 use zebu_protocol::recovery::manifest::Required;
-use zebu_protocol::recovery::verdict::{Findings, History, Readable, Records};
+use zebu_protocol::recovery::verdict::{Findings, ReadHistory, Readable, Records};
 use zebu_protocol::tree::replay::Replay;
 use zebu_protocol::tree::{DigestCheck, Tree};
 use zebu_protocol::wire::txn::{Txn, TxnBody};
@@ -75,9 +75,9 @@ impl DiskSurvey {
         });
 
         let (history, damage) = match checked {
-            Ok(readable) => (History::Readable(readable), None),
+            Ok(readable) => (ReadHistory::Readable(readable), None),
             Err(ReadError::File(error)) => return Err(error),
-            Err(damage) => (History::Unreadable(find_end(folders, &records, read_ahead)?), Some(damage)),
+            Err(damage) => (ReadHistory::Unreadable(find_end(folders, &records, read_ahead)?), Some(damage)),
         };
         Ok(DiskSurvey { folders: folders.clone(), findings: Findings { records, history }, data, damage })
     }

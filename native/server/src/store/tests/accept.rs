@@ -36,7 +36,7 @@ fn cases() -> Vec<Case> {
         ),
         (
             "an open repair",
-            |disk| disk.change_manifest(|found| found.state = State::Repairing("x".into())),
+            |disk| disk.change_manifest(|found| found.state = FilesState::Repairing("x".into())),
             at(3, 3),
             None,
         ),
@@ -110,7 +110,7 @@ fn another_server_can_take_the_data_over() {
 #[test]
 fn the_rest_of_another_command_is_not_accepted() {
     let (disk, _) = three_epochs();
-    disk.change_manifest(|manifest| manifest.state = State::Unfinished("zebu data reset zoo.cfg".into()));
+    disk.change_manifest(|manifest| manifest.state = FilesState::Unfinished("zebu data reset zoo.cfg".into()));
     let refusal = Acceptance::plan(&disk.folders(), &cfg(Company::Standalone)).expect_err("refused");
     assert!(refusal.to_string().contains("`zebu data reset zoo.cfg`"));
 }

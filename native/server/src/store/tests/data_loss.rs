@@ -71,7 +71,7 @@ fn an_incomplete_file_before_a_new_epoch_counts_as_damage_in_an_ensemble() {
     }
     // The log was truncated by hand.
     fs::write(disk.log(z(1)), &file).expect("written");
-    disk.change_manifest(|manifest| manifest.state = State::Repairing("cut".into()));
+    disk.change_manifest(|manifest| manifest.state = FilesState::Repairing("cut".into()));
     assert_eq!(in_ensemble().integrity, DiskIntegrity::lost(next));
     // Within an epoch, the incomplete record of Apache's server is repeated in the next file.
     let (disk, file, places) = three();

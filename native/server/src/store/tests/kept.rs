@@ -107,7 +107,7 @@ fn a_crash_while_old_files_are_removed_keeps_no_copy_of_them() {
 fn later_damage_does_not_replace_the_files_of_earlier_damage() {
     let (disk, ..) = three();
     for _ in 0..3 {
-        disk.change_manifest(|manifest| manifest.state = State::Repairing("damaged".into()));
+        disk.change_manifest(|manifest| manifest.state = FilesState::Repairing("damaged".into()));
         disk.run([state(z(4), (1..=4).map(z), 0), Record::DiskIntact]);
     }
     assert_eq!(kept(&disk), [z(3), z(4), z(4)]);
@@ -162,11 +162,11 @@ fn proposals_that_are_in_a_snapshot_are_kept_with_all_data() {
 #[test]
 fn an_interrupted_repair_keeps_the_damaged_files_once() {
     let (disk, ..) = three();
-    disk.change_manifest(|manifest| manifest.state = State::Repairing("damaged".into()));
+    disk.change_manifest(|manifest| manifest.state = FilesState::Repairing("damaged".into()));
     for last in 4..=6 {
         disk.run([state(z(last), [z(last)], 0)]);
     }
 
-    assert_eq!(disk.manifest().state, State::Copying("damaged".into()));
+    assert_eq!(disk.manifest().state, FilesState::Copying("damaged".into()));
     assert_eq!(kept(&disk), [z(3)]);
 }

@@ -36,7 +36,7 @@ use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::effect::Record;
 use zebu_protocol::id::{Epoch, Lsn, ServerId, SessionId, Zxid};
 use zebu_protocol::input::Input;
-use zebu_protocol::recovery::manifest::State;
+use zebu_protocol::recovery::manifest::FilesState;
 use zebu_protocol::recovery::verdict::Company;
 use zebu_protocol::server::Recovered;
 use zebu_protocol::tree::Tree;

@@ -79,7 +79,7 @@ fn a_start_finishes_an_interrupted_clearing_unless_znodes_were_stored_since() {
         let disk = used(MEMBER, has_znode);
         disk.compact(z(1)).expect("written");
         disk.change_manifest(|manifest| {
-            *manifest = Manifest { claim: manifest.claim, state: State::Clearing, ..Manifest::default() };
+            *manifest = Manifest { claim: manifest.claim, state: FilesState::Clearing, ..Manifest::default() };
         });
         disk
     };
@@ -87,10 +87,10 @@ fn a_start_finishes_an_interrupted_clearing_unless_znodes_were_stored_since() {
     for done in 0..=steps.len() {
         let disk = interrupted(false);
         steps[..done].iter().for_each(|name| files::remove(&disk.dir().join(name)).expect("removed"));
-        assert_eq!((start(&disk, 1, true), disk.manifest().state), (Outcome::Cleared, State::Normal), "{done}");
+        assert_eq!((start(&disk, 1, true), disk.manifest().state), (Outcome::Cleared, FilesState::Normal), "{done}");
     }
     let disk = interrupted(true);
-    assert_eq!((start(&disk, 1, true), disk.manifest().state), (Outcome::Kept, State::Normal));
+    assert_eq!((start(&disk, 1, true), disk.manifest().state), (Outcome::Kept, FilesState::Normal));
 }
 
 #[test]

@@ -38,13 +38,13 @@ pub struct DiskCheck {
     log_dir: PathBuf,
     is_member: bool,
     backlog: Arc<DiskBacklog>,
-    state: Mutex<State>,
+    state: Mutex<CheckedFiles>,
     /// A disk that hangs holds only one thread.
     turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct CheckedFiles {
     /// The first transaction of each log file.
     logs: BTreeSet<Zxid>,
     open_log: Option<(Zxid, FileId)>,
@@ -59,7 +59,7 @@ struct State {
 }
 
 #[derive(Debug, thiserror::Error)]
-enum Problem {
+enum DiskProblem {
     #[error("{}: the file was removed or replaced while the server runs. A restart may lose data, so first \
              follow \"Removed files\" in docs/troubleshooting.md", .0.display())]
     Missing(PathBuf),
@@ -163,19 +163,19 @@ impl DiskCheck {
         self.find_files(snapshot).is_err()
     }
 
-    fn find_files(&self, snapshot: Option<Zxid>) -> Result<(), Problem> {
+    fn find_files(&self, snapshot: Option<Zxid>) -> Result<(), DiskProblem> {
         let needed = self.state.lock().member_files.clone();
         needed.iter().chain([&self.snapshot_dir, &self.log_dir]).try_for_each(|path| require(path))?;
 
         let newest = files::snapshots(&self.snapshot_dir)?.pop().map(|(zxid, ..)| zxid);
         if let Some(missing) = snapshot.filter(|written| Some(*written) > newest) {
-            return Err(Problem::Missing(self.snapshot_dir.join(format!("snapshot.{:x}", missing.0))));
+            return Err(DiskProblem::Missing(self.snapshot_dir.join(format!("snapshot.{:x}", missing.0))));
         }
         self.find_logs(newest.unwrap_or(Zxid::ZERO))
     }
 
     /// A purge may remove the logs that end before the newest snapshot.
-    fn find_logs(&self, snapshot: Zxid) -> Result<(), Problem> {
+    fn find_logs(&self, snapshot: Zxid) -> Result<(), DiskProblem> {
         let mut state = self.state.lock();
         let oldest = state.logs.range(..=snapshot).next_back().copied();
         state.logs.retain(|first| Some(*first) >= oldest);
@@ -186,13 +186,13 @@ impl DiskCheck {
             let path = self.log_dir.join(names::log(first));
             require(&path)?;
             if open_log.is_some_and(|(open, id)| open == first && id_at(&path).is_ok_and(|found| found != id)) {
-                return Err(Problem::Missing(path));
+                return Err(DiskProblem::Missing(path));
             }
         }
         Ok(())
     }
 
-    fn test_disks(&self, is_log_idle: bool) -> Result<(), Problem> {
+    fn test_disks(&self, is_log_idle: bool) -> Result<(), DiskProblem> {
         let began = Instant::now();
         test(&self.log_dir, is_log_idle)?;
         if is_log_idle {
@@ -203,7 +203,7 @@ impl DiskCheck {
     }
 
     /// Logs each problem once, because the answer names no file.
-    fn report(&self, problem: Option<Problem>) -> Disk {
+    fn report(&self, problem: Option<DiskProblem>) -> Disk {
         let text = problem.as_ref().map(ToString::to_string);
         let before = std::mem::replace(&mut self.state.lock().logged, text.clone());
         match &text {
@@ -214,22 +214,22 @@ impl DiskCheck {
 
         match problem {
             None => Disk::Works,
-            Some(Problem::Missing(_)) => Disk::LacksFiles,
-            Some(Problem::NearlyFull(_)) => Disk::Full,
-            Some(Problem::File(error)) if error.is_full() => Disk::Full,
-            Some(Problem::File(_)) => Disk::Fails,
+            Some(DiskProblem::Missing(_)) => Disk::LacksFiles,
+            Some(DiskProblem::NearlyFull(_)) => Disk::Full,
+            Some(DiskProblem::File(error)) if error.is_full() => Disk::Full,
+            Some(DiskProblem::File(_)) => Disk::Fails,
         }
     }
 }
 
-fn require(path: &Path) -> Result<(), Problem> {
+fn require(path: &Path) -> Result<(), DiskProblem> {
     let exists = path.try_exists().map_err(FileError::new("can't look for", path))?;
-    if exists { Ok(()) } else { Err(Problem::Missing(path.into())) }
+    if exists { Ok(()) } else { Err(DiskProblem::Missing(path.into())) }
 }
 
-fn test(dir: &Path, syncs: bool) -> Result<(), Problem> {
+fn test(dir: &Path, syncs: bool) -> Result<(), DiskProblem> {
     if free_space(dir).map_err(FileError::new("can't measure the free space of", dir))? < LEAST_SPACE {
-        return Err(Problem::NearlyFull(dir.into()));
+        return Err(DiskProblem::NearlyFull(dir.into()));
     }
 
     let path = dir.join(TEST_FILE);

@@ -33,7 +33,7 @@ use zebu_protocol::config::Membership;
 use zebu_protocol::effect::Record;
 use zebu_protocol::id::{Epoch, Lsn, Zxid};
 use zebu_protocol::input::Input;
-use zebu_protocol::recovery::manifest::{RecordedEpoch, Required, State};
+use zebu_protocol::recovery::manifest::{FilesState, RecordedEpoch, Required};
 use zebu_protocol::tree::preload::prefetch;
 
 /// After this long without a write, the log file is sealed.
@@ -43,7 +43,7 @@ const IDLE_BEFORE_SEAL: Duration = Duration::from_secs(1);
 pub type Records = Vec<(Lsn, Record)>;
 
 /// A task for the storage thread.
-enum Work {
+enum StoreWork {
     /// Effects, and when they were queued.
     Records(Records, Instant),
     Snapshot(Box<SnapshotJob>),
@@ -60,7 +60,7 @@ enum Work {
 
 /// A handle to the storage thread.
 pub struct Storage {
-    work: Sender<Work>,
+    work: Sender<StoreWork>,
     /// The number of tasks that the thread has not begun.
     waiting: Arc<AtomicU64>,
     backlog: Arc<DiskBacklog>,
@@ -91,7 +91,7 @@ impl Storage {
         Ok(Storage { work, waiting, backlog, room, manifest, threads: [storage, writer] })
     }
 
-    fn queue(&self, work: Work) {
+    fn queue(&self, work: StoreWork) {
         self.waiting.fetch_add(1, Relaxed);
         // If the thread has failed, it has reported that.
         let _ = self.work.send(work);
@@ -102,32 +102,32 @@ impl Storage {
         if !records.is_empty() {
             let now = Instant::now();
             self.backlog.add(records.iter().map(|(_, record)| weight(record)).sum(), now);
-            self.queue(Work::Records(records, now));
+            self.queue(StoreWork::Records(records, now));
         }
     }
 
     /// Says what is known about the old data, before a truncation or a leader's state with this zxid is queued.
     pub fn announce_replacement(&self, zxid: Zxid, old: OldData) {
-        self.queue(Work::Replacing(zxid, old));
+        self.queue(StoreWork::Replacing(zxid, old));
     }
 
     /// Has a snapshot written, as soon as the effects before it are durable.
     pub fn snapshot(&self, job: SnapshotJob) {
-        self.queue(Work::Snapshot(Box::new(job)));
+        self.queue(StoreWork::Snapshot(Box::new(job)));
     }
 
     /// Replaces all data by the snapshot `file` after the queued tasks, and waits until that is durable. Nothing is
     /// reported about earlier tasks afterwards. False if the thread has failed, which it reports itself.
     pub fn restore(&self, file: PathBuf, zxid: Zxid, accepted: Epoch) -> bool {
         let (finished, result) = channel();
-        self.queue(Work::Restore { file, zxid, accepted, finished });
+        self.queue(StoreWork::Restore { file, zxid, accepted, finished });
         result.recv().is_ok()
     }
 
     /// Finishes the queued tasks, as far as the disk has room for them, and ends the threads.
     pub fn stop(self) {
         self.room.give_up();
-        self.queue(Work::Stop);
+        self.queue(StoreWork::Stop);
         for thread in self.threads {
             // A panic there has already been logged.
             let _ = thread.join();
@@ -189,14 +189,14 @@ impl Executor {
     }
 
     /// Executes tasks until the thread is stopped, or until the first failure.
-    fn run(mut self, queue: &Receiver<Work>) {
+    fn run(mut self, queue: &Receiver<StoreWork>) {
         if let Err(failure) = self.serve(queue) {
             self.log.abandon();
             (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) });
         }
     }
 
-    fn serve(&mut self, queue: &Receiver<Work>) -> Result<(), FileError> {
+    fn serve(&mut self, queue: &Receiver<StoreWork>) -> Result<(), FileError> {
         self.settings.check.list_logs()?;
         self.settings.check.list_member_files();
         loop {
@@ -214,24 +214,24 @@ impl Executor {
     }
 
     /// Executes the tasks in as few batches as possible. Returns `Ok(false)` if the thread should end.
-    fn execute_tasks(&mut self, tasks: impl Iterator<Item = Work>) -> Result<bool, FileError> {
+    fn execute_tasks(&mut self, tasks: impl Iterator<Item = StoreWork>) -> Result<bool, FileError> {
         let mut batch = Batch::begin();
         for work in tasks {
             let waiting = self.waiting.fetch_sub(1, Relaxed);
             match work {
-                Work::Records(records, queued) => {
+                StoreWork::Records(records, queued) => {
                     batch.tasks.push((waiting, queued, Instant::now()));
                     self.execute_records(records, &mut batch)?;
                 }
-                Work::Snapshot(job) => self.start_snapshot(*job)?,
-                Work::Replacing(zxid, old) => self.replacing = Some((zxid, old)),
-                Work::Restore { file, zxid, accepted, finished } => {
+                StoreWork::Snapshot(job) => self.start_snapshot(*job)?,
+                StoreWork::Replacing(zxid, old) => self.replacing = Some((zxid, old)),
+                StoreWork::Restore { file, zxid, accepted, finished } => {
                     self.restore(&file, zxid, accepted)?;
                     batch.last = None;
                     // If nobody waits, the server is ending.
                     let _ = finished.send(());
                 }
-                Work::Stop => {
+                StoreWork::Stop => {
                     self.sync(&batch)?;
                     self.log.roll()?;
                     self.sync_unsynced_logs()?;
@@ -336,10 +336,10 @@ impl Executor {
 
     fn end_repair(&self) -> Result<(), FileError> {
         let manifest = &self.settings.manifest;
-        if manifest.read(|manifest| manifest.state == State::Normal) {
+        if manifest.read(|manifest| manifest.state == FilesState::Normal) {
             return Ok(());
         }
-        self.room.retry(|| manifest.commit(|manifest| manifest.state = State::Normal))
+        self.room.retry(|| manifest.commit(|manifest| manifest.state = FilesState::Normal))
     }
 
     /// Closes the log, before its end is removed or replaced.

@@ -1,12 +1,12 @@
 //! The figures on watches, sessions and locks.
 
 use super::ONE;
-use crate::article::facts::{Claim, Client, Facts, Save, Server};
+use crate::article::facts::{Claim, Client, FigureFacts, Save, Server};
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Rule, Topic};
+use crate::article::figure::{Figure, FigureTopic, MoveKind, Rule};
 use crate::article::happening::Happening;
 use crate::article::moves::{A, B, Move};
-use crate::article::turn::Turn;
+use crate::article::turn::FigureTurn;
 use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
 use zebu_core::sim::command::ClientId;
@@ -16,11 +16,11 @@ pub(super) const WATCH: Figure = Figure {
     goal: Key::FigureWatchGoal,
     usage: Key::FigureUseWatch,
     rule: None,
-    topic: Topic::Watch,
+    topic: FigureTopic::Watch,
     servers: 1,
     clients: &[(A, ONE), (B, ONE)],
     preparation: &[Move::Read(A)],
-    offers: &[Offer::Requests],
+    offers: &[MoveKind::Requests],
     progress: |turn| Progress::reached_if(has_skipped(turn).is_some()),
     statements: &[&[has_skipped, has_left_watch, has_fired, hears_nothing]],
     hint: watch_hint,
@@ -28,7 +28,7 @@ pub(super) const WATCH: Figure = Figure {
 };
 
 /// While A's watch is there, nothing has changed since its last read.
-fn has_skipped(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_skipped(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     if !facts.is_watched {
         return None;
@@ -39,23 +39,23 @@ fn has_skipped(turn: &Turn<'_>) -> Option<Sentence> {
     Some(about_price(facts, Key::FigureWatchSkipped).with("skipped", &skipped.value))
 }
 
-fn has_left_watch(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_left_watch(turn: &FigureTurn<'_>) -> Option<Sentence> {
     turn.now.is_watched.then(|| about_price(turn.now, Key::FigureWatchSet))
 }
 
-fn has_fired(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_fired(turn: &FigureTurn<'_>) -> Option<Sentence> {
     (turn.before.is_watched && !turn.now.is_watched).then(|| Sentence::new(Key::FigureWatchFired))
 }
 
-fn hears_nothing(turn: &Turn<'_>) -> Option<Sentence> {
+fn hears_nothing(turn: &FigureTurn<'_>) -> Option<Sentence> {
     (!turn.before.is_watched && !turn.now.is_watched).then(|| about_price(turn.now, Key::FigureWatchSilent))
 }
 
-fn about_price(facts: &Facts, key: Key) -> Sentence {
+fn about_price(facts: &FigureFacts, key: Key) -> Sentence {
     Sentence::new(key).with("v", &facts.server(ONE).and_then(Server::value).unwrap_or_default())
 }
 
-fn watch_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn watch_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if turn.now.is_watched {
         turn.suggest(Key::FigureWatchHintWrite, &[Move::Write(B)])
     } else if has_fired(turn).is_some() {
@@ -70,11 +70,11 @@ pub(super) const LOCK: Figure = Figure {
     goal: Key::FigureLockGoal,
     usage: Key::FigureUseCrashes,
     rule: None,
-    topic: Topic::Lock,
+    topic: FigureTopic::Lock,
     servers: 1,
     clients: &[(A, ONE), (B, ONE)],
     preparation: &[],
-    offers: &[Offer::Requests, Offer::Crashes, Offer::Wait],
+    offers: &[MoveKind::Requests, MoveKind::Crashes, MoveKind::Wait],
     progress: |turn| Progress::reached_if(is_inherited(turn).is_some()),
     statements: &[&[is_orphaned, is_inherited, has_expired, is_awaited, is_held, is_free]],
     hint: lock_hint,
@@ -88,50 +88,50 @@ pub(super) const LOCK: Figure = Figure {
     ],
 };
 
-fn is_orphaned(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_orphaned(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let owner = owner(turn.now).filter(|owner| owner.has_crashed)?;
     Some(Sentence::new(Key::FigureLockOrphaned).with("owner", &owner.id))
 }
 
-fn is_inherited(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_inherited(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let [.., Happening::Locked(earlier), Happening::Locked(heir)] = uses_of_lock(turn)[..] else { return None };
     let is_owner = turn.now.lock_owner == Some(heir);
     is_owner.then(|| Sentence::new(Key::FigureLockInherited).with("owner", &heir).with("c", &earlier))
 }
 
 /// If its last owner has not deleted the znode, the end of its session has.
-fn has_expired(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_expired(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let [.., Happening::Locked(client)] = uses_of_lock(turn)[..] else { return None };
     turn.now.lock_owner.is_none().then(|| Sentence::new(Key::FigureLockExpired).with("c", &client))
 }
 
-fn is_awaited(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_awaited(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let (owner, other) = (owner(turn.now)?, waiting(turn.now)?);
     Some(Sentence::new(Key::FigureLockWaits).with("owner", &owner.id).with("c", &other.id))
 }
 
-fn is_held(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_held(turn: &FigureTurn<'_>) -> Option<Sentence> {
     Some(Sentence::new(Key::FigureLockHeld).with("owner", &owner(turn.now)?.id))
 }
 
-fn is_free(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_free(turn: &FigureTurn<'_>) -> Option<Sentence> {
     turn.now.lock_owner.is_none().then(|| Sentence::new(Key::FigureLockFree))
 }
 
-fn uses_of_lock(turn: &Turn<'_>) -> Vec<Happening> {
+fn uses_of_lock(turn: &FigureTurn<'_>) -> Vec<Happening> {
     let is_use = |happening: &Happening| matches!(happening, Happening::Locked(_) | Happening::Unlocked(_));
     turn.history.iter().copied().filter(is_use).collect()
 }
 
-fn owner(facts: &Facts) -> Option<&Client> {
+fn owner(facts: &FigureFacts) -> Option<&Client> {
     facts.client(facts.lock_owner?)
 }
 
-fn waiting(facts: &Facts) -> Option<&Client> {
+fn waiting(facts: &FigureFacts) -> Option<&Client> {
     facts.clients.iter().find(|client| client.claim == Claim::Waits && !client.has_crashed)
 }
 
-fn lock_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn lock_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let survivors = facts.clients.iter().filter(|client| !client.has_crashed).count();
     let asks = |step| matches!(step, Move::Lock(_));
@@ -151,11 +151,11 @@ pub(super) const FENCING: Figure = Figure {
     goal: Key::FigureFencingGoal,
     usage: Key::FigureUseClientPause,
     rule: Some(Rule::FencingToken),
-    topic: Topic::Fencing,
+    topic: FigureTopic::Fencing,
     servers: 1,
     clients: &[(A, ONE), (B, ONE)],
     preparation: &[Move::Lock(A), Move::Lock(B)],
-    offers: &[Offer::Requests, Offer::ClientPause, Offer::Wait],
+    offers: &[MoveKind::Requests, MoveKind::ClientPause, MoveKind::Wait],
     progress: |turn| Progress::reached_if(has_overwritten(turn).is_some()),
     statements: &[&[
         has_overwritten,
@@ -182,29 +182,29 @@ pub(super) const FENCING: Figure = Figure {
     ],
 };
 
-fn has_overwritten(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_overwritten(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let plan = &turn.now.plan;
     (plan.current()?.client == A && has_saved(turn.now, B)).then(|| Sentence::new(Key::FigureFencingOverwritten))
 }
 
-fn is_refused(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_refused(turn: &FigureTurn<'_>) -> Option<Sentence> {
     (!new_save(turn, A)?.is_accepted).then(|| Sentence::new(Key::FigureFencingRefused))
 }
 
-fn is_let_through(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_let_through(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let is_late = new_save(turn, A)?.is_accepted && turn.now.lock_owner != Some(A) && !has_saved(turn.now, B);
     is_late.then(|| Sentence::new(Key::FigureFencingUnnoticed))
 }
 
-fn has_higher_token(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_higher_token(turn: &FigureTurn<'_>) -> Option<Sentence> {
     new_save(turn, B).map(|_| Sentence::new(Key::FigureFencingSaved))
 }
 
-fn has_learned(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_learned(turn: &FigureTurn<'_>) -> Option<Sentence> {
     believer(turn.now).is_none().then(|| Sentence::new(Key::FigureFencingLearned))
 }
 
-fn has_lost_lock(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_lost_lock(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if turn.now.lock_owner != Some(B) {
         return None;
     }
@@ -213,7 +213,7 @@ fn has_lost_lock(turn: &Turn<'_>) -> Option<Sentence> {
     Some(Sentence::new(if client.is_paused { Key::FigureFencingBoth } else { Key::FigureFencingAwake }))
 }
 
-fn has_lock(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_lock(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if turn.now.lock_owner != Some(A) {
         return None;
     }
@@ -223,16 +223,16 @@ fn has_lock(turn: &Turn<'_>) -> Option<Sentence> {
 }
 
 /// A, for as long as it believes that it has the lock.
-fn believer(facts: &Facts) -> Option<&Client> {
+fn believer(facts: &FigureFacts) -> Option<&Client> {
     facts.client(A).filter(|client| matches!(client.claim, Claim::Holds(_)))
 }
 
-fn has_saved(facts: &Facts, client: ClientId) -> bool {
+fn has_saved(facts: &FigureFacts, client: ClientId) -> bool {
     facts.plan.saves.iter().any(|save| save.client == client)
 }
 
 /// What a client has sent to the seating plan in this turn.
-fn new_save<'a>(turn: &Turn<'a>, client: ClientId) -> Option<&'a Save> {
+fn new_save<'a>(turn: &FigureTurn<'a>, client: ClientId) -> Option<&'a Save> {
     if turn.last != Some(Move::Save(client)) {
         return None;
     }
@@ -240,7 +240,7 @@ fn new_save<'a>(turn: &Turn<'a>, client: ClientId) -> Option<&'a Save> {
     turn.now.plan.saves.last()
 }
 
-fn fencing_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn fencing_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let is_paused = believer(facts)?.is_paused;
     let (key, step) = match facts.lock_owner {

@@ -1,12 +1,12 @@
 //! The figures on what a new leader inherits.
 
 use super::{ONE, THREE, TWO, leaders};
-use crate::article::facts::Facts;
+use crate::article::facts::FigureFacts;
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Topic};
+use crate::article::figure::{Figure, FigureTopic, MoveKind};
 use crate::article::happening::Happening;
 use crate::article::moves::{A, Move};
-use crate::article::turn::Turn;
+use crate::article::turn::FigureTurn;
 use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
 use zebu_core::protocol_event::{SyncKind, VoteCriterion};
@@ -22,11 +22,11 @@ pub(super) const ELECTION: Figure = Figure {
     goal: Key::FigureElectionGoal,
     usage: Key::FigureUseStops,
     rule: None,
-    topic: Topic::Votes,
+    topic: FigureTopic::Votes,
     servers: 3,
     clients: &[(A, THREE)],
     preparation: &[Move::Stop(TWO), Move::Write(A)],
-    offers: &[Offer::Stops],
+    offers: &[MoveKind::Stops],
     progress: election_progress,
     statements: &[
         &[has_won, has_joined, leads_without_two, votes_alone, leaders::no_leader, all_have_it, leaders::leads],
@@ -43,7 +43,7 @@ pub(super) const ELECTION: Figure = Figure {
     ],
 };
 
-fn election_progress(turn: &Turn<'_>) -> Progress {
+fn election_progress(turn: &FigureTurn<'_>) -> Progress {
     if turn.now.leaderships.iter().skip(1).any(|later| !later.has(MISSED)) {
         Progress::Reached
     } else if !is_two_behind(turn.now) || votes_alone(turn).is_some() {
@@ -53,12 +53,12 @@ fn election_progress(turn: &Turn<'_>) -> Progress {
     }
 }
 
-fn is_two_behind(facts: &Facts) -> bool {
+fn is_two_behind(facts: &FigureFacts) -> bool {
     !facts.holders(MISSED).contains(&TWO)
 }
 
 /// The reason is that of the vote itself. The figure shows neither epochs nor the entries of sessions.
-fn has_won(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_won(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if !turn.has_new_leader() {
         return None;
     }
@@ -78,15 +78,15 @@ fn has_won(turn: &Turn<'_>) -> Option<Sentence> {
     Some(Sentence::new(key).with("s", &winner).with("other", &loser))
 }
 
-fn has_got_it_from_winner(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_got_it_from_winner(turn: &FigureTurn<'_>) -> Option<Sentence> {
     (turn.has_new_leader() && turn.has_received(TWO, MISSED)).then(|| about_missed(Key::FigureElectionGot))
 }
 
-fn has_joined(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_joined(turn: &FigureTurn<'_>) -> Option<Sentence> {
     (!turn.has_new_leader() && turn.has_received(TWO, MISSED)).then(|| about_missed(Key::FigureElectionJoined))
 }
 
-fn leads_without_two(turn: &Turn<'_>) -> Option<Sentence> {
+fn leads_without_two(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if !is_two_behind(turn.now) {
         return None;
     }
@@ -95,11 +95,11 @@ fn leads_without_two(turn: &Turn<'_>) -> Option<Sentence> {
     Some(about_missed(Key::FigureElectionBehind).with("s", &leader.id))
 }
 
-fn votes_alone(turn: &Turn<'_>) -> Option<Sentence> {
+fn votes_alone(turn: &FigureTurn<'_>) -> Option<Sentence> {
     (turn.now.running() == [TWO]).then(|| Sentence::new(Key::FigureElectionAlone))
 }
 
-fn all_have_it(turn: &Turn<'_>) -> Option<Sentence> {
+fn all_have_it(turn: &FigureTurn<'_>) -> Option<Sentence> {
     turn.now.servers.iter().all(|server| server.has(MISSED)).then(|| about_missed(Key::FigureElectionAll))
 }
 
@@ -107,7 +107,7 @@ fn about_missed(key: Key) -> Sentence {
     Sentence::new(key).with("v", &MISSED)
 }
 
-fn election_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn election_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if has_joined(turn).is_some() {
         return Some(Sentence::new(Key::FigureElectionHintFirst));
     }
@@ -127,7 +127,7 @@ pub(super) const CATCHING_UP: Figure = Figure {
     goal: Key::FigureRecoveryGoal,
     usage: Key::FigureUseStarts,
     rule: None,
-    topic: Topic::Recovery,
+    topic: FigureTopic::Recovery,
     servers: 3,
     clients: &[(A, THREE)],
     preparation: &[
@@ -139,7 +139,7 @@ pub(super) const CATCHING_UP: Figure = Figure {
         Move::Stop(TWO),
         Move::Repair(TWO, THREE),
     ],
-    offers: &[Offer::Requests, Offer::Stops],
+    offers: &[MoveKind::Requests, MoveKind::Stops],
     progress: |turn| Progress::reached_if(turn.now.holders(UNKNOWN).is_empty()),
     statements: &[&[
         is_removed,
@@ -167,7 +167,7 @@ pub(super) const CATCHING_UP: Figure = Figure {
     ],
 };
 
-fn is_removed(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_removed(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if !turn.now.holders(UNKNOWN).is_empty() || turn.before.holders(UNKNOWN).is_empty() {
         return None;
     }
@@ -180,31 +180,31 @@ fn is_removed(turn: &Turn<'_>) -> Option<Sentence> {
     Some(about_unknown(key))
 }
 
-fn has_survived(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_survived(turn: &FigureTurn<'_>) -> Option<Sentence> {
     (is_inherited(turn.now) && !is_inherited(turn.before)).then(|| about_unknown(Key::FigureRecoverySurvived))
 }
 
-fn is_inherited(facts: &Facts) -> bool {
+fn is_inherited(facts: &FigureFacts) -> bool {
     facts.leaderships.iter().any(|leadership| leadership.has(UNKNOWN))
 }
 
-fn has_caught_up(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_caught_up(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let Some(Move::Start(server)) = turn.last.filter(|_| !turn.has_new_leader()) else { return None };
     let has_leader = turn.now.working().contains(&server);
     has_leader.then(|| Sentence::new(Key::FigureRecoveryCaughtUp).with("s", &server))
 }
 
-fn has_sent_missed(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_sent_missed(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let leader = turn.now.leader().filter(|_| turn.has_received(ONE, MISSED))?;
     Some(Sentence::new(Key::FigureRecoverySent).with("s", &leader.id))
 }
 
-fn knows_nothing(turn: &Turn<'_>) -> Option<Sentence> {
+fn knows_nothing(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let leader = turn.now.leader().filter(|leader| !leader.has(UNKNOWN))?;
     Some(about_unknown(Key::FigureRecoveryWithout).with("s", &leader.id))
 }
 
-fn all_are_stopped(turn: &Turn<'_>) -> Option<Sentence> {
+fn all_are_stopped(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let is_as_at_first = !facts.holders(MISSED).contains(&ONE) && facts.holders(UNKNOWN) == [THREE];
     (facts.running().is_empty() && is_as_at_first).then(|| about_unknown(Key::FigureRecoveryStart))
@@ -214,7 +214,7 @@ fn about_unknown(key: Key) -> Sentence {
     Sentence::new(key).with("v", &UNKNOWN)
 }
 
-fn catching_up_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn catching_up_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     if is_inherited(facts) {
         return Some(Sentence::new(Key::FigureRecoveryHintAgain));

@@ -1,11 +1,11 @@
 //! The figure in which a replaced leader wakes up.
 
 use super::{THREE, TWO, leaders};
-use crate::article::facts::{Facts, Role, Server};
+use crate::article::facts::{FigureFacts, Role, Server};
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Rule, Topic};
+use crate::article::figure::{Figure, FigureTopic, MoveKind, Rule};
 use crate::article::moves::{A, Move};
-use crate::article::turn::Turn;
+use crate::article::turn::FigureTurn;
 use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
 
@@ -14,11 +14,11 @@ pub(super) const EPOCHS: Figure = Figure {
     goal: Key::FigureEpochsGoal,
     usage: Key::FigureUsePauses,
     rule: Some(Rule::Epochs),
-    topic: Topic::Epochs,
+    topic: FigureTopic::Epochs,
     servers: 3,
     clients: &[(A, THREE)],
     preparation: &[Move::Pause(THREE), Move::Wait, Move::Write(A)],
-    offers: &[Offer::Requests, Offer::Pauses],
+    offers: &[MoveKind::Requests, MoveKind::Pauses],
     progress: |turn| Progress::reached_if(two_prices(turn).or_else(|| is_committed_after_all(turn)).is_some()),
     statements: &[
         &[has_gone_back],
@@ -37,20 +37,20 @@ pub(super) const EPOCHS: Figure = Figure {
     show: &[Do(Move::Pause(TWO)), Do(Move::Wake(THREE)), Cue::Rule(false), Do(Move::Pause(TWO)), Do(Move::Wake(THREE))],
 };
 
-fn has_gone_back(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_gone_back(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let was_later = |server: &&Server| turn.before.server(server.id).is_some_and(|before| before.epoch > server.epoch);
     Some(about(turn.now.servers.iter().find(was_later)?, Key::FigureEpochsGoneBack))
 }
 
 /// The harm: a write is committed that a leader of a later epoch has begun without.
-fn is_committed_after_all(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_committed_after_all(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let write = facts.requests.iter().find(|write| facts.is_committed(&write.value) && facts.is_left_out(write))?;
     Some(Sentence::new(Key::FigureEpochsCommitted).with("v", &write.value).with("epoch", &write.zxid?.epoch()))
 }
 
 /// The same harm, while the other leader is paused. Without the rule, the two may even have the same epoch.
-fn two_prices(turn: &Turn<'_>) -> Option<Sentence> {
+fn two_prices(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let price = facts.leader()?.log.iter().rfind(|entry| entry.is_committed)?;
     let is_rival =
@@ -59,45 +59,45 @@ fn two_prices(turn: &Turn<'_>) -> Option<Sentence> {
     Some(about(rival, Key::FigureEpochsUnknown).with("v", &price.value))
 }
 
-fn has_kept_promise(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_kept_promise(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let old = woken_leader(turn.before, turn.last?)?;
     let leader = turn.now.leader().filter(|_| turn.rule_holds && turn.has_new_leader())?;
     let has_promised = turn.before.server(leader.id)?.epoch > old.epoch;
     has_promised.then(|| Sentence::new(Key::FigureEpochsOutvoted).with("s", &leader.id).with("epoch", &old.epoch))
 }
 
-fn found_no_follower(turn: &Turn<'_>) -> Option<Sentence> {
+fn found_no_follower(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let old = woken_leader(turn.before, turn.last?)?;
     let leader = turn.now.leader().filter(|_| !turn.has_new_leader())?;
     let follows = turn.now.server(old.id)?.role == Role::Follower(leader.id);
     follows.then(|| about(leader, Key::FigureEpochsIgnored).with("old", &old.id))
 }
 
-fn leads(turn: &Turn<'_>) -> Option<Sentence> {
+fn leads(turn: &FigureTurn<'_>) -> Option<Sentence> {
     Some(about(turn.now.leader()?, Key::FigureEpochsLeads))
 }
 
-fn is_paused(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_paused(turn: &FigureTurn<'_>) -> Option<Sentence> {
     Some(about(latest_leader(turn.now).filter(|leader| leader.is_paused)?, Key::FigureEpochsPaused))
 }
 
-fn is_removed(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_removed(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let mut removed = turn.now.servers.iter().flat_map(|server| &server.removed);
     let entry = removed.find(|entry| turn.now.holders(&entry.value).is_empty())?;
     Some(Sentence::new(Key::FigureEpochsRemoved).with("v", &entry.value))
 }
 
-fn is_not_sent(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_not_sent(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let write = turn.now.last_request(A).filter(|_| turn.now.is_waiting(A) && turn.now.server_of(A).is_none())?;
     Some(Sentence::new(Key::FigureWriteNotSent).with("v", &write.value))
 }
 
-fn still_believes(turn: &Turn<'_>) -> Option<Sentence> {
+fn still_believes(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let old = replaced(turn.now).find(|old| old.is_paused)?;
     Some(Sentence::new(Key::FigureEpochsReplaced).with("old", &old.id))
 }
 
-fn hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let old = replaced(facts).next()?;
     if !old.is_paused {
@@ -122,24 +122,24 @@ fn about(server: &Server, key: Key) -> Sentence {
 }
 
 /// The leader of the latest epoch, unless it has given up.
-fn latest_leader(facts: &Facts) -> Option<&Server> {
+fn latest_leader(facts: &FigureFacts) -> Option<&Server> {
     let latest = facts.leaderships.iter().max_by_key(|leadership| leadership.epoch)?;
     facts.server(latest.leader).filter(|server| server.role == Role::Leader && server.epoch == latest.epoch)
 }
 
 /// The servers that believe that they lead, although another one has begun a later epoch.
-fn replaced(facts: &Facts) -> impl Iterator<Item = &Server> {
+fn replaced(facts: &FigureFacts) -> impl Iterator<Item = &Server> {
     let has_successor = |server: &Server| facts.leaderships.iter().any(|later| later.epoch > server.epoch);
     facts.servers.iter().filter(move |server| server.role == Role::Leader && has_successor(server))
 }
 
 /// The replaced leader that this move wakes.
-pub(in crate::article) fn woken_leader(before: &Facts, step: Move) -> Option<&Server> {
+pub(in crate::article) fn woken_leader(before: &FigureFacts, step: Move) -> Option<&Server> {
     replaced(before).find(|old| step == Move::Wake(old.id))
 }
 
 /// What that leader does. That is the point of the figure, but is over before the servers rest.
-pub(in crate::article) fn remark(woken: &Server, facts: &Facts) -> Option<Sentence> {
+pub(in crate::article) fn remark(woken: &Server, facts: &FigureFacts) -> Option<Sentence> {
     let old = facts.server(woken.id).filter(|old| !old.is_paused && old.epoch == woken.epoch)?;
     let write = old.log.last().filter(|entry| !entry.is_committed);
 

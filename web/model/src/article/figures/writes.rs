@@ -1,11 +1,11 @@
 //! The figures on when a write counts.
 
 use super::{FIVE, FOUR, ONE, THREE, TWO, leaders};
-use crate::article::facts::{Answer, Facts, Request};
+use crate::article::facts::{FigureFacts, RequestResult, ShownRequest};
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Rule, Topic};
+use crate::article::figure::{Figure, FigureTopic, MoveKind, Rule};
 use crate::article::moves::{A, B, Move};
-use crate::article::turn::Turn;
+use crate::article::turn::FigureTurn;
 use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
 use zebu_core::id::ServerId;
@@ -16,11 +16,11 @@ pub(super) const COMMIT: Figure = Figure {
     goal: Key::FigureCommitGoal,
     usage: Key::FigureUseCablesStops,
     rule: Some(Rule::Majority),
-    topic: Topic::Commit,
+    topic: FigureTopic::Commit,
     servers: 3,
     clients: &[(A, THREE)],
     preparation: &[],
-    offers: &[Offer::Requests, Offer::Cables, Offer::Stops, Offer::Wait],
+    offers: &[MoveKind::Requests, MoveKind::Cables, MoveKind::Stops, MoveKind::Wait],
     progress: |turn| Progress::reached_if(lost_write(turn.now).is_some()),
     statements: &[
         &[
@@ -50,33 +50,33 @@ pub(super) const COMMIT: Figure = Figure {
     ],
 };
 
-fn new_leader_lacks_it(turn: &Turn<'_>) -> Option<Sentence> {
+fn new_leader_lacks_it(turn: &FigureTurn<'_>) -> Option<Sentence> {
     Some(about(lost_write(turn.now)?, Key::FigureCommitLost))
 }
 
-fn is_only_copy(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_only_copy(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let write = facts.confirmed().find(|write| facts.holders(&write.value).len() == 1)?;
     Some(about(write, Key::FigureCommitOnlyCopy).about(facts.holders(&write.value)))
 }
 
-fn lacks_majority(turn: &Turn<'_>) -> Option<Sentence> {
-    let write = last_write(turn.now, Answer::Pending).filter(|_| turn.rule_holds)?;
+fn lacks_majority(turn: &FigureTurn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, RequestResult::Pending).filter(|_| turn.rule_holds)?;
     let holders = turn.now.holders(&write.value);
     (holders.len() == 1).then(|| about(write, Key::FigureCommitWaits).about(holders))
 }
 
-fn is_unanswered(turn: &Turn<'_>) -> Option<Sentence> {
-    Some(about(last_write(turn.now, Answer::Pending)?, Key::FigureWriteUnanswered))
+fn is_unanswered(turn: &FigureTurn<'_>) -> Option<Sentence> {
+    Some(about(last_write(turn.now, RequestResult::Pending)?, Key::FigureWriteUnanswered))
 }
 
-fn has_not_noticed(turn: &Turn<'_>) -> Option<Sentence> {
+fn has_not_noticed(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let leader = turn.now.leader()?;
     (turn.now.running_beside(leader.id) == [leader.id]).then(|| Sentence::new(Key::FigureCommitUnnoticed))
 }
 
-fn fate_without_answer(turn: &Turn<'_>) -> Option<Sentence> {
-    let write = last_write(turn.now, Answer::Missing)?;
+fn fate_without_answer(turn: &FigureTurn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, RequestResult::Missing)?;
     let key = if turn.now.is_left_out(write) {
         Key::FigureWriteNotCarriedOut
     } else if turn.now.is_committed(&write.value) {
@@ -87,18 +87,18 @@ fn fate_without_answer(turn: &Turn<'_>) -> Option<Sentence> {
     Some(about(write, key))
 }
 
-fn is_in_every_majority(turn: &Turn<'_>) -> Option<Sentence> {
-    let write = last_write(turn.now, Answer::Done)?;
+fn is_in_every_majority(turn: &FigureTurn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, RequestResult::Done)?;
     let holders = turn.now.holders(&write.value);
     (holders.len() >= turn.now.majority()).then(|| about(write, Key::FigureCommitSafe).about(holders))
 }
 
-fn cannot_reach_leader(turn: &Turn<'_>) -> Option<Sentence> {
+fn cannot_reach_leader(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let (server, _) = leaders::cut_off(turn.now)?;
     Some(Sentence::new(Key::FigureCommitCutOff).with("s", &server))
 }
 
-fn commit_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn commit_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     for write in facts.requests.iter().filter(|write| !facts.is_left_out(write)) {
         if let [holder] = facts.holders(&write.value)[..] {
@@ -115,7 +115,7 @@ fn commit_hint(turn: &Turn<'_>) -> Option<Sentence> {
 }
 
 /// The holder has to stop first. Otherwise it would pass its write on to a server that returns.
-fn go_on_without(turn: &Turn<'_>, holder: ServerId) -> Option<Sentence> {
+fn go_on_without(turn: &FigureTurn<'_>, holder: ServerId) -> Option<Sentence> {
     if let Some(hint) = turn.suggest(Key::FigureCommitHintStop, &[Move::Stop(holder)]) {
         return Some(hint.with("s", &holder));
     }
@@ -133,11 +133,11 @@ pub(super) const DISKS: Figure = Figure {
     goal: Key::FigureDisksGoal,
     usage: Key::FigureUseDisks,
     rule: Some(Rule::StoreFirst),
-    topic: Topic::Disks,
+    topic: FigureTopic::Disks,
     servers: 3,
     clients: &[(A, THREE)],
     preparation: &[],
-    offers: &[Offer::Requests, Offer::PowerFailure, Offer::Wait],
+    offers: &[MoveKind::Requests, MoveKind::PowerFailure, MoveKind::Wait],
     progress: |turn| Progress::reached_if(lost_write(turn.now).is_some()),
     statements: &[&[no_disk_had_it, is_only_in_memory, is_unanswered, fate_without_answer, is_stored, are_slow]],
     hint: disks_hint,
@@ -152,13 +152,13 @@ pub(super) const DISKS: Figure = Figure {
     ],
 };
 
-fn no_disk_had_it(turn: &Turn<'_>) -> Option<Sentence> {
+fn no_disk_had_it(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let write = lost_write(turn.now)?;
     let was_stored = !disks_with(turn.before, write).is_empty();
     Some(about(write, if was_stored { Key::FigureCommitLost } else { Key::FigureDisksLost }))
 }
 
-fn is_only_in_memory(turn: &Turn<'_>) -> Option<Sentence> {
+fn is_only_in_memory(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let write = facts.last_request(A)?;
     if facts.holders(&write.value).is_empty() || !disks_with(facts, write).is_empty() {
@@ -166,28 +166,28 @@ fn is_only_in_memory(turn: &Turn<'_>) -> Option<Sentence> {
     }
 
     match write.answer {
-        Answer::Pending if turn.rule_holds => Some(about(write, Key::FigureDisksWaits)),
-        Answer::Done => Some(about(write, Key::FigureDisksEarly)),
-        Answer::Pending | Answer::Refused | Answer::Missing => None,
+        RequestResult::Pending if turn.rule_holds => Some(about(write, Key::FigureDisksWaits)),
+        RequestResult::Done => Some(about(write, Key::FigureDisksEarly)),
+        RequestResult::Pending | RequestResult::Refused | RequestResult::Missing => None,
     }
 }
 
-fn is_stored(turn: &Turn<'_>) -> Option<Sentence> {
-    let write = last_write(turn.now, Answer::Done)?;
+fn is_stored(turn: &FigureTurn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, RequestResult::Done)?;
     let has_survived = turn.last == Some(Move::PowerFailure) && !disks_with(turn.before, write).is_empty();
     let key = if has_survived { Key::FigureDisksSurvived } else { Key::FigureDisksStored };
     Some(about(write, key).about(disks_with(turn.now, write)))
 }
 
-fn are_slow(turn: &Turn<'_>) -> Option<Sentence> {
+fn are_slow(turn: &FigureTurn<'_>) -> Option<Sentence> {
     turn.now.requests.is_empty().then(|| Sentence::new(Key::FigureDisksStart))
 }
 
-fn disks_with(facts: &Facts, write: &Request) -> Vec<ServerId> {
+fn disks_with(facts: &FigureFacts, write: &ShownRequest) -> Vec<ServerId> {
     facts.ids(&|server| server.log.iter().any(|entry| entry.value == write.value && entry.is_on_disk))
 }
 
-fn disks_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn disks_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if is_only_in_memory(turn).is_some() {
         return turn.suggest(Key::FigureDisksHintPower, &[Move::PowerFailure, Move::Wait]);
     }
@@ -201,11 +201,11 @@ pub(super) const FAILURES: Figure = Figure {
     goal: Key::FigureFailuresGoal,
     usage: Key::FigureUseStops,
     rule: None,
-    topic: Topic::Failures,
+    topic: FigureTopic::Failures,
     servers: 5,
     clients: &[(A, FIVE)],
     preparation: &[],
-    offers: &[Offer::Requests, Offer::Stops],
+    offers: &[MoveKind::Requests, MoveKind::Stops],
     progress: |turn| {
         let is_just_too_few = turn.now.running().len() + 1 == turn.now.majority();
         Progress::reached_if(is_just_too_few && are_too_few(turn).is_some())
@@ -222,22 +222,22 @@ pub(super) const FAILURES: Figure = Figure {
     ],
 };
 
-fn are_too_few(turn: &Turn<'_>) -> Option<Sentence> {
-    let (write, running) = (last_write(turn.now, Answer::Pending)?, turn.now.running());
+fn are_too_few(turn: &FigureTurn<'_>) -> Option<Sentence> {
+    let (write, running) = (last_write(turn.now, RequestResult::Pending)?, turn.now.running());
     (running.len() < turn.now.majority()).then(|| about(write, Key::FigureFailuresWaits).about(running))
 }
 
-fn are_enough(turn: &Turn<'_>) -> Option<Sentence> {
-    let (write, running) = (last_write(turn.now, Answer::Done)?, turn.now.running());
+fn are_enough(turn: &FigureTurn<'_>) -> Option<Sentence> {
+    let (write, running) = (last_write(turn.now, RequestResult::Done)?, turn.now.running());
     let is_new = !turn.before.is_committed(&write.value) && running.len() >= turn.now.majority();
     is_new.then(|| about(write, Key::FigureFailuresCommitted).about(running))
 }
 
-fn still_run(turn: &Turn<'_>) -> Option<Sentence> {
+fn still_run(turn: &FigureTurn<'_>) -> Option<Sentence> {
     Some(Sentence::new(Key::FigureFailuresRunning).about(turn.now.running()))
 }
 
-fn failures_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn failures_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     if are_too_few(turn).is_some() {
         return turn.suggest_any(Key::FigureFailuresHintFewer, |step| matches!(step, Move::Start(_)));
     }
@@ -256,11 +256,11 @@ pub(super) const PARTITION: Figure = Figure {
     goal: Key::FigurePartitionGoal,
     usage: Key::FigureUseSides,
     rule: None,
-    topic: Topic::Partition,
+    topic: FigureTopic::Partition,
     servers: 5,
     clients: &[(A, FIVE), (B, ONE)],
     preparation: &[Move::Cross(ONE), Move::Wait],
-    offers: &[Offer::Requests, Offer::Sides],
+    offers: &[MoveKind::Requests, MoveKind::Sides],
     progress: |turn| {
         let is_committed = turn.now.confirmed().any(|write| write.client == B);
         Progress::reached_if(is_committed && turn.now.is_waiting(A))
@@ -270,19 +270,23 @@ pub(super) const PARTITION: Figure = Figure {
     show: &[Do(Move::Write(A)), Do(Move::Write(B)), Do(Move::Cross(TWO)), Do(Move::Cross(FOUR)), Do(Move::Write(A))],
 };
 
-fn side(facts: &Facts, client: ClientId, home: ServerId) -> Sentence {
+fn side(facts: &FigureFacts, client: ClientId, home: ServerId) -> Sentence {
     let servers = facts.side_of(home);
     let is_majority = servers.len() >= facts.majority();
     let sentence = match facts.last_request(client) {
-        Some(write) if write.answer == Answer::Done && is_majority => about(write, Key::FigurePartitionCommitted),
-        Some(write) if write.answer == Answer::Pending && !is_majority => about(write, Key::FigurePartitionWaits),
+        Some(write) if write.answer == RequestResult::Done && is_majority => {
+            about(write, Key::FigurePartitionCommitted)
+        }
+        Some(write) if write.answer == RequestResult::Pending && !is_majority => {
+            about(write, Key::FigurePartitionWaits)
+        }
         _ if is_majority => Sentence::new(Key::FigurePartitionMajority).with("c", &client),
         _ => Sentence::new(Key::FigurePartitionMinority).with("c", &client),
     };
     sentence.about(servers)
 }
 
-fn partition_hint(turn: &Turn<'_>) -> Option<Sentence> {
+fn partition_hint(turn: &FigureTurn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     let far_side = facts.side_of(ONE);
     if far_side.len() < facts.majority() {
@@ -298,15 +302,15 @@ fn partition_hint(turn: &Turn<'_>) -> Option<Sentence> {
 }
 
 /// A write whose client was told that it is done, and that a later leader has begun without.
-fn lost_write(facts: &Facts) -> Option<&Request> {
+fn lost_write(facts: &FigureFacts) -> Option<&ShownRequest> {
     facts.confirmed().find(|write| facts.is_left_out(write))
 }
 
 /// A's last write, if it has this answer.
-fn last_write(facts: &Facts, answer: Answer) -> Option<&Request> {
+fn last_write(facts: &FigureFacts, answer: RequestResult) -> Option<&ShownRequest> {
     facts.last_request(A).filter(|write| write.answer == answer)
 }
 
-fn about(write: &Request, key: Key) -> Sentence {
+fn about(write: &ShownRequest, key: Key) -> Sentence {
     Sentence::new(key).with("c", &write.client).with("v", &write.value)
 }

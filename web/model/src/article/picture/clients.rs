@@ -1,10 +1,10 @@
 //! The clients, each with its connection and with what it knows.
 
-use super::Canvas;
+use super::FigureCanvas;
 use super::places::WORDS;
 use super::servers::{KNOB, pause_knob};
-use crate::article::facts::{Answer, Claim, Client, Request};
-use crate::article::figure::Topic;
+use crate::article::facts::{Claim, Client, RequestResult, ShownRequest};
+use crate::article::figure::FigureTopic;
 use crate::article::moves::{A, Handle};
 use crate::drawing::{Anchor, Group, parts, point};
 use crate::geometry::Point;
@@ -12,9 +12,9 @@ use crate::pictures::stage::seat;
 use crate::texts::Key;
 
 /// Words, and their style class.
-type Status = (&'static str, String);
+type ClientStatus = (&'static str, String);
 
-impl Canvas<'_> {
+impl FigureCanvas<'_> {
     pub(super) fn connections(&self) -> Group {
         let facts = self.subject.facts;
         let mut layer = Group::new("connections", "");
@@ -49,7 +49,7 @@ impl Canvas<'_> {
 
         let below = point(0.0, WORDS * size);
         let last = self.subject.facts.last_request(client.id);
-        if is_customer && last.is_some_and(|request| request.answer == Answer::Done) {
+        if is_customer && last.is_some_and(|request| request.answer == RequestResult::Done) {
             group.add(seat::ticket(size, self.subject.texts).at(below));
         } else if let Some((class, words)) = self.status(client, last) {
             let mut status = Group::new("status", "outlined-text");
@@ -65,45 +65,45 @@ impl Canvas<'_> {
 
     fn client_knob(&self, client: &Client) -> Group {
         let radius = self.size * KNOB;
-        if self.subject.figure.topic == Topic::Fencing && !client.is_paused {
+        if self.subject.figure.topic == FigureTopic::Fencing && !client.is_paused {
             return pause_knob(radius);
         }
         parts::power_button(radius, !client.is_paused)
     }
 
-    fn status(&self, client: &Client, last: Option<&Request>) -> Option<Status> {
+    fn status(&self, client: &Client, last: Option<&ShownRequest>) -> Option<ClientStatus> {
         let texts = self.subject.texts;
         let (class, key) = match self.subject.figure.topic {
             topic if topic.is_about_lock() => return self.lock_status(client),
             topic if topic.is_about_seat() => match last.map(|request| request.answer) {
-                None | Some(Answer::Done) => ("soft-text", Key::SeatCustomer),
-                Some(Answer::Pending) => ("bold-text", Key::SeatWaits),
-                Some(Answer::Refused) => ("bold-text", Key::SeatAlreadySold),
-                Some(Answer::Missing) => ("bold-text", Key::SeatNoAnswer),
+                None | Some(RequestResult::Done) => ("soft-text", Key::SeatCustomer),
+                Some(RequestResult::Pending) => ("bold-text", Key::SeatWaits),
+                Some(RequestResult::Refused) => ("bold-text", Key::SeatAlreadySold),
+                Some(RequestResult::Missing) => ("bold-text", Key::SeatNoAnswer),
             },
-            Topic::Watch if client.id == A => {
+            FigureTopic::Watch if client.id == A => {
                 let shown =
-                    self.subject.facts.requests.iter().rfind(|own| own.is_read && own.answer == Answer::Done)?;
+                    self.subject.facts.requests.iter().rfind(|own| own.is_read && own.answer == RequestResult::Done)?;
                 let (class, key) =
                     if client.is_notified { ("alarm-text", Key::FigureTold) } else { ("bold-text", Key::FigureShows) };
                 return Some((class, texts.fill(key, &[("v", &shown.value)])));
             }
             _ => match last.map(|request| request.answer) {
                 None => ("soft-text", Key::FigureClient),
-                Some(Answer::Pending) => ("bold-text", Key::FigureWaits),
-                Some(Answer::Done) => ("good-text", Key::FigureDone),
-                Some(Answer::Refused | Answer::Missing) => ("bold-text", Key::FigureNoAnswer),
+                Some(RequestResult::Pending) => ("bold-text", Key::FigureWaits),
+                Some(RequestResult::Done) => ("good-text", Key::FigureDone),
+                Some(RequestResult::Refused | RequestResult::Missing) => ("bold-text", Key::FigureNoAnswer),
             },
         };
         Some((class, texts.fill(key, &[("v", &last.map_or("", |request| &request.value))])))
     }
 
-    fn lock_status(&self, client: &Client) -> Option<Status> {
+    fn lock_status(&self, client: &Client) -> Option<ClientStatus> {
         let texts = self.subject.texts;
         let is_owner = self.subject.facts.lock_owner == Some(client.id);
         let (class, key) = match client.claim {
             _ if client.has_crashed => ("alarm-text", Key::FigureCrashed),
-            Claim::Holds(token) if self.subject.figure.topic == Topic::Fencing => {
+            Claim::Holds(token) if self.subject.figure.topic == FigureTopic::Fencing => {
                 let class = if is_owner { "good-text" } else { "alarm-text" };
                 let key = if client.is_paused { Key::FigurePausedToken } else { Key::FigureToken };
                 return Some((class, texts.fill(key, &[("token", &token)])));
@@ -111,7 +111,7 @@ impl Canvas<'_> {
             _ if client.is_paused => ("alarm-text", Key::ServerPaused),
             Claim::Holds(_) => ("good-text", Key::FigureHolds),
             Claim::Waits => ("bold-text", Key::SeatWaits),
-            Claim::Nothing if self.subject.figure.topic == Topic::Fencing => ("bold-text", Key::FigureHasNoLock),
+            Claim::Nothing if self.subject.figure.topic == FigureTopic::Fencing => ("bold-text", Key::FigureHasNoLock),
             Claim::Nothing => return None,
         };
         Some((class, texts.t(key)))

@@ -1,9 +1,9 @@
 //! A row for each server, with what it has written down: the seat, or its log.
 
-use super::Canvas;
+use super::FigureCanvas;
 use super::places::TITLE;
-use crate::article::facts::{Entry, FREE, Role, Server};
-use crate::article::figure::Topic;
+use crate::article::facts::{FREE, LogEntry, Role, Server};
+use crate::article::figure::FigureTopic;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
@@ -15,7 +15,7 @@ const ENTRY: (f64, f64) = (2.8, 1.7);
 const PITCH: f64 = 3.2;
 const NUMBER: f64 = 1.9;
 
-impl Canvas<'_> {
+impl FigureCanvas<'_> {
     pub(super) fn holdings(&self) -> Group {
         let (facts, size, area) = (self.subject.facts, self.size, self.places.holdings);
         let is_seat = self.subject.figure.topic.is_about_seat();
@@ -72,7 +72,7 @@ impl Canvas<'_> {
     fn write_log(&self, row: &mut Group, server: &Server) {
         let size = self.size;
         let kept = server.log.iter().map(|entry| (entry, false));
-        let entries: Vec<(&Entry, bool)> = kept.chain(server.removed.iter().map(|entry| (entry, true))).collect();
+        let entries: Vec<(&LogEntry, bool)> = kept.chain(server.removed.iter().map(|entry| (entry, true))).collect();
 
         for (column, (entry, is_removed)) in entries.iter().enumerate() {
             let middle = point((NUMBER + ENTRY.0 / 2.0 + column as f64 * PITCH) * size, 0.0);
@@ -95,22 +95,22 @@ impl Canvas<'_> {
         }
     }
 
-    fn entry(&self, entry: &Entry, is_removed: bool, area: Area) -> Group {
+    fn entry(&self, entry: &LogEntry, is_removed: bool, area: Area) -> Group {
         let state = match entry {
             _ if is_removed => EntryState::Discarded,
-            Entry { is_committed: true, .. } => EntryState::Committed,
-            Entry { is_committed: false, .. } => EntryState::Proposed,
+            LogEntry { is_committed: true, .. } => EntryState::Committed,
+            LogEntry { is_committed: false, .. } => EntryState::Proposed,
         };
         parts::entry(&entry.value, area, self.size, state, &entry.value)
             .class(self.epoch_colour(entry.zxid.epoch()))
             .class_if(self.is_only_in_memory(entry) && !is_removed, "is-waiting")
     }
 
-    fn is_only_in_memory(&self, entry: &Entry) -> bool {
-        self.subject.figure.topic == Topic::Disks && !entry.is_on_disk
+    fn is_only_in_memory(&self, entry: &LogEntry) -> bool {
+        self.subject.figure.topic == FigureTopic::Disks && !entry.is_on_disk
     }
 
-    fn remark(&self, server: &Server, entry: &Entry, is_removed: bool) -> Option<Key> {
+    fn remark(&self, server: &Server, entry: &LogEntry, is_removed: bool) -> Option<Key> {
         let (facts, topic) = (self.subject.facts, self.subject.figure.topic);
         let is_confirmed = facts.confirmed().any(|write| write.value == entry.value);
         let is_left_behind = || {
@@ -125,18 +125,18 @@ impl Canvas<'_> {
         if is_removed {
             Some(match topic {
                 _ if is_confirmed => Key::FigureLost,
-                Topic::Disks => Key::FigureGone,
+                FigureTopic::Disks => Key::FigureGone,
                 _ => Key::FigureRemoved,
             })
         } else if self.is_only_in_memory(entry) {
             Some(Key::FigureInMemory)
-        } else if topic == Topic::Commit && is_confirmed && facts.holders(&entry.value).len() == 1 {
+        } else if topic == FigureTopic::Commit && is_confirmed && facts.holders(&entry.value).len() == 1 {
             Some(Key::FigureOnlyCopy)
-        } else if topic == Topic::Epochs && !entry.is_committed && is_left_behind() {
+        } else if topic == FigureTopic::Epochs && !entry.is_committed && is_left_behind() {
             Some(Key::FigureNoAck)
-        } else if topic == Topic::Epochs && is_rival() {
+        } else if topic == FigureTopic::Epochs && is_rival() {
             Some(Key::FigureLacksWrite)
-        } else if topic == Topic::Votes && is_newer() {
+        } else if topic == FigureTopic::Votes && is_newer() {
             Some(Key::FigureNewer)
         } else {
             None

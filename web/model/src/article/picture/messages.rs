@@ -1,8 +1,8 @@
 //! The messages that a figure shows, in the words of its paragraph. It leaves out all others.
 
-use super::Canvas;
-use crate::article::facts::{Facts, LOCK, PRICE, Role};
-use crate::article::figure::Topic;
+use super::FigureCanvas;
+use crate::article::facts::{FigureFacts, LOCK, PRICE, Role};
+use crate::article::figure::FigureTopic;
 use crate::geometry::Area;
 use crate::pictures::stage::layout::{ClientPlace, Layout};
 use crate::pictures::stage::traffic::{Traffic, requested};
@@ -14,32 +14,35 @@ use zebu_core::stream::message::{Message, MessageKind, Operation, Subject, Trans
 use zebu_core::time::Instant;
 
 /// What stands on a message.
-enum Words {
+enum MessageWords {
     Text(Key),
     Price(String),
     Vote(ServerId),
 }
 
-pub(in crate::article) fn is_shown(topic: Topic, flight: &Flight, facts: &Facts, now: Instant) -> bool {
+pub(in crate::article) fn is_shown(topic: FigureTopic, flight: &Flight, facts: &FigureFacts, now: Instant) -> bool {
     // A message that a cut has stopped is seen only on its way there. Nothing is sent over a wall.
-    let is_stuck = flight.lost && (flight.due <= now || topic == Topic::Partition);
+    let is_stuck = flight.lost && (flight.due <= now || topic == FigureTopic::Partition);
     !is_stuck && words(topic, flight, facts).is_some()
 }
 
-fn words(topic: Topic, flight: &Flight, facts: &Facts) -> Option<Words> {
+fn words(topic: FigureTopic, flight: &Flight, facts: &FigureFacts) -> Option<MessageWords> {
     let message = &*flight.message;
     match topic {
         _ if message.is_heartbeat => None,
-        Topic::Seat | Topic::Copies => about_seat(message, facts).map(Words::Text),
-        Topic::Lock | Topic::Fencing => about_lock(message).map(Words::Text),
-        Topic::Votes | Topic::Epochs => vote(flight, facts).or_else(|| about_price(topic, message, facts)),
-        Topic::Commit | Topic::Disks | Topic::Failures | Topic::Partition | Topic::Recovery | Topic::Watch => {
-            about_price(topic, message, facts)
-        }
+        FigureTopic::Seat | FigureTopic::Copies => about_seat(message, facts).map(MessageWords::Text),
+        FigureTopic::Lock | FigureTopic::Fencing => about_lock(message).map(MessageWords::Text),
+        FigureTopic::Votes | FigureTopic::Epochs => vote(flight, facts).or_else(|| about_price(topic, message, facts)),
+        FigureTopic::Commit
+        | FigureTopic::Disks
+        | FigureTopic::Failures
+        | FigureTopic::Partition
+        | FigureTopic::Recovery
+        | FigureTopic::Watch => about_price(topic, message, facts),
     }
 }
 
-fn about_seat(message: &Message, facts: &Facts) -> Option<Key> {
+fn about_seat(message: &Message, facts: &FigureFacts) -> Option<Key> {
     Some(match (message.kind, &message.subject) {
         (MessageKind::Operation(Operation::Set), Subject::Error(_)) => Key::SeatMessageNo,
         (MessageKind::Operation(Operation::Set), _) if message.is_reply => Key::SeatTicket,
@@ -51,11 +54,11 @@ fn about_seat(message: &Message, facts: &Facts) -> Option<Key> {
     })
 }
 
-fn about_price(topic: Topic, message: &Message, facts: &Facts) -> Option<Words> {
-    let price = |write: &Transaction| write.value_of(PRICE).map(|price| Words::Price(price.into()));
-    let is_about_commit = matches!(topic, Topic::Commit | Topic::Disks);
+fn about_price(topic: FigureTopic, message: &Message, facts: &FigureFacts) -> Option<MessageWords> {
+    let price = |write: &Transaction| write.value_of(PRICE).map(|price| MessageWords::Price(price.into()));
+    let is_about_commit = matches!(topic, FigureTopic::Commit | FigureTopic::Disks);
 
-    Some(Words::Text(match (message.kind, &message.subject) {
+    Some(MessageWords::Text(match (message.kind, &message.subject) {
         (_, Subject::Error(_)) => return None,
         (MessageKind::Operation(Operation::Set), _) if message.is_reply => Key::FigureMessageDone,
         (MessageKind::Operation(Operation::Get), _) if message.is_reply => Key::SeatMessageAnswer,
@@ -65,8 +68,10 @@ fn about_price(topic: Topic, message: &Message, facts: &Facts) -> Option<Words> 
         (_, Subject::WatchEvent(_)) => Key::FigureMessageChanged,
         (MessageKind::Ack, subject) if is_in_a_log(subject, facts) => Key::FigureMessageAck,
         (MessageKind::Commit, subject) if is_about_commit && is_in_a_log(subject, facts) => Key::FigureMessageCommit,
-        (MessageKind::Trunc, _) if matches!(topic, Topic::Recovery | Topic::Epochs) => Key::FigureMessageRemove,
-        (MessageKind::Snap, _) if topic == Topic::Recovery => Key::FigureMessageSnapshot,
+        (MessageKind::Trunc, _) if matches!(topic, FigureTopic::Recovery | FigureTopic::Epochs) => {
+            Key::FigureMessageRemove
+        }
+        (MessageKind::Snap, _) if topic == FigureTopic::Recovery => Key::FigureMessageSnapshot,
         _ => return None,
     }))
 }
@@ -83,33 +88,35 @@ fn about_lock(message: &Message) -> Option<Key> {
 }
 
 /// Only those between two servers that still vote.
-fn vote(flight: &Flight, facts: &Facts) -> Option<Words> {
+fn vote(flight: &Flight, facts: &FigureFacts) -> Option<MessageWords> {
     let votes = |place| match place {
         Place::Server(id) => facts.server(id).is_some_and(|own| matches!(own.role, Role::Looking(_)) && !own.is_paused),
         Place::Client(_) => false,
     };
     match flight.message.subject {
-        Subject::Vote { candidate, .. } if votes(flight.from) && votes(flight.to) => Some(Words::Vote(candidate)),
+        Subject::Vote { candidate, .. } if votes(flight.from) && votes(flight.to) => {
+            Some(MessageWords::Vote(candidate))
+        }
         _ => None,
     }
 }
 
-fn is_in_a_log(subject: &Subject, facts: &Facts) -> bool {
+fn is_in_a_log(subject: &Subject, facts: &FigureFacts) -> bool {
     let mut entries = facts.servers.iter().flat_map(|server| &server.log);
     entries.any(|entry| Some(entry.zxid) == subject.zxid())
 }
 
-impl Words {
+impl MessageWords {
     fn text(self, texts: &Texts) -> String {
         match self {
-            Words::Text(key) => texts.t(key),
-            Words::Price(price) => price,
-            Words::Vote(id) => texts.fill(Key::FigureMessageVote, &[("id", &id)]),
+            MessageWords::Text(key) => texts.t(key),
+            MessageWords::Price(price) => price,
+            MessageWords::Vote(id) => texts.fill(Key::FigureMessageVote, &[("id", &id)]),
         }
     }
 }
 
-impl Canvas<'_> {
+impl FigureCanvas<'_> {
     pub(super) fn traffic(&self) -> Traffic {
         let (subject, places) = (self.subject, &self.places);
         let disc = |id| Area::around(places.server(id, subject.facts), places.radius * 2.0, places.radius * 2.0);

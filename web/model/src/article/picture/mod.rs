@@ -10,7 +10,7 @@ mod znodes;
 
 pub(super) use messages::is_shown;
 
-use super::facts::Facts;
+use super::facts::FigureFacts;
 use super::figure::Figure;
 use super::moves::{Handle, Move};
 use crate::drawing::{Drawing, Group};
@@ -23,9 +23,9 @@ use zebu_core::sim::view::Flight;
 
 /// What a picture is made from.
 #[derive(Clone, Copy)]
-pub(super) struct Subject<'a> {
+pub(super) struct PictureSubject<'a> {
     pub figure: &'a Figure,
-    pub facts: &'a Facts,
+    pub facts: &'a FigureFacts,
     pub flights: &'a [Flight],
     pub buttons: &'a [Button],
     pub texts: &'a Texts,
@@ -62,16 +62,16 @@ pub struct Control {
 }
 
 /// What all parts are drawn from.
-struct Canvas<'a> {
-    subject: Subject<'a>,
+struct FigureCanvas<'a> {
+    subject: PictureSubject<'a>,
     places: Places,
     /// The type size, by which everything is measured.
     size: f64,
 }
 
-pub(super) fn draw(subject: &Subject<'_>, size: (f64, f64)) -> FigurePicture {
+pub(super) fn draw(subject: &PictureSubject<'_>, size: (f64, f64)) -> FigurePicture {
     let places = Places::new(subject.figure, size);
-    let canvas = Canvas { subject: *subject, size: places.size, places };
+    let canvas = FigureCanvas { subject: *subject, size: places.size, places };
 
     let mut root = Group::new("figure", "");
     let holdings = if subject.figure.topic.is_about_znodes() { canvas.znodes() } else { canvas.holdings() };
@@ -87,7 +87,7 @@ pub(super) fn draw(subject: &Subject<'_>, size: (f64, f64)) -> FigurePicture {
     }
 }
 
-impl Canvas<'_> {
+impl FigureCanvas<'_> {
     fn control(&self, Button { step, is_enabled, is_next }: Button) -> Control {
         let (places, facts) = (&self.places, self.subject.facts);
         let (at, diameter) = match step.handle() {

@@ -1,7 +1,7 @@
 //! Where the parts of a figure stand. Constants and coordinates are in type sizes.
 
-use crate::article::facts::Facts;
-use crate::article::figure::{Figure, Topic};
+use crate::article::facts::FigureFacts;
+use crate::article::figure::{Figure, FigureTopic};
 use crate::article::moves::A;
 use crate::drawing::point;
 use crate::geometry::{Area, Point};
@@ -37,7 +37,7 @@ pub(super) struct Places {
     pub radius: f64,
     pub holdings: Area,
     network: Area,
-    topic: Topic,
+    topic: FigureTopic,
     servers: u32,
     clients: usize,
 }
@@ -71,11 +71,11 @@ impl Places {
         point(self.network.left + x / NETWORK.0 * self.network.width(), self.network.top + y * self.size)
     }
 
-    pub fn server(&self, id: ServerId, facts: &Facts) -> Point {
+    pub fn server(&self, id: ServerId, facts: &FigureFacts) -> Point {
         let places: &[(f64, f64)] = match self.servers {
-            _ if self.topic == Topic::Partition => return self.at(beside_wall(id, facts)),
+            _ if self.topic == FigureTopic::Partition => return self.at(beside_wall(id, facts)),
             // The first server stands between the two leaders.
-            _ if self.topic == Topic::Epochs => &[(21.7, 7.2), (13.0, 11.4), (13.0, 2.9)],
+            _ if self.topic == FigureTopic::Epochs => &[(21.7, 7.2), (13.0, 11.4), (13.0, 2.9)],
             1 => &[(17.0, 5.5)],
             2 => &[(17.0, 2.4), (17.0, 12.2)],
             3 => &[(13.0, 2.9), (13.0, 12.5), (21.7, 8.0)],
@@ -87,8 +87,8 @@ impl Places {
 
     pub fn client(&self, id: ClientId) -> Point {
         self.at(match (self.topic, id == A) {
-            (Topic::Partition, true) => (4.3, 7.4),
-            (Topic::Partition, false) => (20.7, 7.4),
+            (FigureTopic::Partition, true) => (4.3, 7.4),
+            (FigureTopic::Partition, false) => (20.7, 7.4),
             _ if self.clients == 1 => (4.2, 6.1),
             (_, true) => (4.2, 1.5),
             (_, false) => (4.2, 10.0),
@@ -121,15 +121,15 @@ impl Places {
 /// The height of the holdings, where they stand below the network.
 fn height_below(figure: &Figure) -> f64 {
     match figure.topic {
-        Topic::Watch | Topic::Lock => 8.0,
-        Topic::Fencing => 10.0,
+        FigureTopic::Watch | FigureTopic::Lock => 8.0,
+        FigureTopic::Fencing => 10.0,
         topic if topic.is_about_seat() => TITLE + 3.0 * f64::from(figure.servers).max(1.5),
         _ => TITLE + 2.1 * f64::from(figure.servers),
     }
 }
 
 /// The first and the last server stay with their clients. Each of the others has its own height, and hops over the wall.
-fn beside_wall(id: ServerId, facts: &Facts) -> (f64, f64) {
+fn beside_wall(id: ServerId, facts: &FigureFacts) -> (f64, f64) {
     let is_left = facts.is_cut(id, ServerId(1));
     match id.0 {
         1 => (20.7, 2.9),

@@ -1,8 +1,8 @@
 //! The servers and what lies between them, with the same signs as on the stage.
 
-use super::Canvas;
+use super::FigureCanvas;
 use crate::article::facts::{Role, Server};
-use crate::article::figure::{Offer, Topic};
+use crate::article::figure::{FigureTopic, MoveKind};
 use crate::article::moves::{A, Handle};
 use crate::drawing::{Anchor, Group, parts, point};
 use crate::geometry::Point;
@@ -13,7 +13,7 @@ use zebu_core::id::{Epoch, ServerId};
 /// The radius of a round button, in type sizes.
 pub(super) const KNOB: f64 = 0.8;
 
-impl Canvas<'_> {
+impl FigureCanvas<'_> {
     pub(super) fn servers(&self) -> Group {
         let mut layer = Group::new("servers", "");
         for server in &self.subject.facts.servers {
@@ -50,12 +50,12 @@ impl Canvas<'_> {
 
     /// Colours stand for epochs only where these are the topic.
     pub(super) fn epoch_colour(&self, epoch: Epoch) -> &'static str {
-        if self.subject.figure.topic == Topic::Epochs { epoch_class(epoch) } else { "e1" }
+        if self.subject.figure.topic == FigureTopic::Epochs { epoch_class(epoch) } else { "e1" }
     }
 
     fn colour(&self, server: &Server) -> &'static str {
         match server.role {
-            Role::Looking(_) if self.subject.figure.topic != Topic::Epochs => "e0",
+            Role::Looking(_) if self.subject.figure.topic != FigureTopic::Epochs => "e0",
             Role::Stopped => "e0",
             Role::Looking(_) | Role::Follower(_) | Role::Leader => self.epoch_colour(server.epoch),
         }
@@ -99,10 +99,12 @@ impl Canvas<'_> {
             (Role::Leader | Role::Follower(_), _) => return None,
             // These only start.
             (Role::Looking(_), _) if figure.servers < 3 => return None,
-            (Role::Looking(Some(id)), Topic::Votes) => ("bold-text", texts.fill(Key::FigureVotesFor, &[("id", &id)])),
+            (Role::Looking(Some(id)), FigureTopic::Votes) => {
+                ("bold-text", texts.fill(Key::FigureVotesFor, &[("id", &id)]))
+            }
             // The title of its side says it.
-            (Role::Looking(_), Topic::Partition) => return None,
-            (Role::Looking(_), Topic::Seat) => ("soft-text", texts.t(Key::FigureCannotSell)),
+            (Role::Looking(_), FigureTopic::Partition) => return None,
+            (Role::Looking(_), FigureTopic::Seat) => ("soft-text", texts.t(Key::FigureCannotSell)),
             (Role::Looking(_), _) => ("soft-text", texts.t(Key::FigureWithoutLeader)),
         })
     }
@@ -110,7 +112,7 @@ impl Canvas<'_> {
     fn description(&self, server: &Server) -> Option<(&'static str, String)> {
         let (texts, figure) = (self.subject.texts, self.subject.figure);
         match figure.topic {
-            Topic::Epochs => Some(("epoch-text", texts.fill(Key::FigureEpoch, &[("epoch", &server.epoch)]))),
+            FigureTopic::Epochs => Some(("epoch-text", texts.fill(Key::FigureEpoch, &[("epoch", &server.epoch)]))),
             topic if topic.is_about_znodes() => Some(("soft-text", texts.t(Key::FigureServers))),
             _ if figure.servers == 1 && server.role != Role::Stopped => Some(("soft-text", texts.t(Key::FigureServer))),
             _ => None,
@@ -120,7 +122,7 @@ impl Canvas<'_> {
     fn server_knob(&self, server: &Server) -> Group {
         let radius = self.size * KNOB;
         let offers = self.subject.figure.offers;
-        if offers.contains(&Offer::Sides) {
+        if offers.contains(&MoveKind::Sides) {
             let mut knob = knob(radius);
             for side in [-1.0, 1.0] {
                 let tip = point(side * radius * 0.62, 0.0);
@@ -130,7 +132,7 @@ impl Canvas<'_> {
             return knob;
         }
 
-        if offers.contains(&Offer::Pauses) && !server.is_paused {
+        if offers.contains(&MoveKind::Pauses) && !server.is_paused {
             return pause_knob(radius);
         }
         parts::power_button(radius, server.role != Role::Stopped && !server.is_paused)
@@ -144,7 +146,7 @@ impl Canvas<'_> {
                 layer.groups.extend(self.cable(a, b).map(Into::into));
             }
         }
-        if self.subject.figure.topic == Topic::Partition {
+        if self.subject.figure.topic == FigureTopic::Partition {
             layer.add(self.wall());
         }
         layer
@@ -152,17 +154,17 @@ impl Canvas<'_> {
 
     fn cable(&self, a: &Server, b: &Server) -> Option<Group> {
         let (facts, figure) = (self.subject.facts, self.subject.figure);
-        let is_cut = facts.is_cut(a.id, b.id) && figure.offers.contains(&Offer::Cables);
+        let is_cut = facts.is_cut(a.id, b.id) && figure.offers.contains(&MoveKind::Cables);
         let follows = a.role == Role::Follower(b.id) || b.role == Role::Follower(a.id);
 
-        if figure.topic == Topic::Partition && facts.is_cut(a.id, b.id) {
+        if figure.topic == FigureTopic::Partition && facts.is_cut(a.id, b.id) {
             return None;
         }
 
         let mut cable = Group::new(format!("{}-{}", a.id, b.id), "").class_if(is_cut, "is-broken");
 
         // Among ten cables, or two leaders, those stand out on which a leader is followed.
-        let is_faint = !follows && (figure.servers > 3 || figure.topic == Topic::Epochs);
+        let is_faint = !follows && (figure.servers > 3 || figure.topic == FigureTopic::Epochs);
         let class = if is_faint { "soft-line" } else { "seat-cable" };
         cable.line(class, &[a.id, b.id].map(|id| self.places.server(id, facts)));
 

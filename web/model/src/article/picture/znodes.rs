@@ -1,9 +1,9 @@
 //! The one znode that a figure is about, with its watch or its owner, and the seating plan that the lock protects.
 
-use super::Canvas;
+use super::FigureCanvas;
 use super::places::TITLE;
 use crate::article::facts::{Claim, LOCK, PRICE, Server};
-use crate::article::figure::Topic;
+use crate::article::figure::FigureTopic;
 use crate::article::moves::A;
 use crate::drawing::{Anchor, Group, parts, point};
 use crate::geometry::Area;
@@ -15,15 +15,15 @@ use zebu_core::sim::command::ClientId;
 const BOX_HEIGHT: f64 = 2.6;
 const LINE: f64 = 1.5;
 
-impl Canvas<'_> {
+impl FigureCanvas<'_> {
     pub(super) fn znodes(&self) -> Group {
         let (size, topic) = (self.size, self.subject.figure.topic);
         let room = self.places.holdings;
-        let height = (size * if topic == Topic::Fencing { 12.0 } else { 8.0 }).min(room.height());
+        let height = (size * if topic == FigureTopic::Fencing { 12.0 } else { 8.0 }).min(room.height());
         let mut area = Area::around(room.middle(), room.width() - size, height);
 
         let mut panel = Group::new("znodes", "");
-        if topic == Topic::Fencing {
+        if topic == FigureTopic::Fencing {
             panel.add(self.plan(area.take_bottom(size * 4.4)));
         } else {
             let title = area.take_top(TITLE * size);
@@ -34,7 +34,7 @@ impl Canvas<'_> {
         area.take_top(size * 0.3);
         let frame = area.take_top(BOX_HEIGHT * size);
         let below = area.take_top(LINE * size * 1.3);
-        let parts = if topic == Topic::Watch { self.price(frame, below) } else { self.lock(frame, below) };
+        let parts = if topic == FigureTopic::Watch { self.price(frame, below) } else { self.lock(frame, below) };
         panel.groups.extend(parts.into_iter().flatten().map(Into::into));
         panel
     }

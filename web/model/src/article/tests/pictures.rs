@@ -5,7 +5,7 @@ use crate::article::{Control, FigureRun};
 use crate::drawing::{Drawing, check, text};
 use crate::geometry::Area;
 use crate::pictures::SMALL_TYPE;
-use crate::pictures::stage::traffic::Playhead;
+use crate::pictures::stage::traffic::DrawnMoment;
 use crate::texts::{Lang, Texts};
 use std::collections::BTreeSet;
 use zebu_core::rng::Rng;
@@ -40,7 +40,7 @@ const TERMS: [(&str, &str); 14] = [
 /// With those of the messages.
 pub(super) fn words(run: &FigureRun, size: (f64, f64)) -> String {
     let picture = run.picture(size);
-    let root = picture.traffic.over(&picture.drawing.root, Playhead { now: run.playhead(), is_reduced: false });
+    let root = picture.traffic.over(&picture.drawing.root, DrawnMoment { now: run.playhead(), is_reduced: false });
     check::words(&Drawing { size, root })
 }
 

@@ -3,7 +3,7 @@
 use super::witness::Witness;
 use super::{allowed, hints, random_move, settings, truth};
 use crate::article::attempt::Attempt;
-use crate::article::figure::{Figure, Topic};
+use crate::article::figure::{Figure, FigureTopic};
 use crate::article::moves::Move;
 use crate::article::simulation::Shot;
 use crate::article::verdict::Sentence;
@@ -74,7 +74,7 @@ impl Trial {
         let credits_rule = verdict.hint.key == Key::FigureHintRuleOff
             || figure.rule.is_some() && verdict.progress == Progress::Prevented;
         // Two standalone servers are no ensemble, so its invariants say nothing of them.
-        let keeps_rules = *rule_holds && figure.topic != Topic::Copies;
+        let keeps_rules = *rule_holds && figure.topic != FigureTopic::Copies;
 
         let mut servers = self.witness.view.servers.iter().zip(&self.attempt.facts().servers);
         let shows_other_price = servers.any(|(server, shown)| {

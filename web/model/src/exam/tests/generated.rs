@@ -5,7 +5,7 @@ use super::reference::raft::Raft;
 use super::reference::zab::Zab;
 use super::reference::{Log, Replicated, majorities, pick};
 use super::{EPOCH, PROMISED, form};
-use crate::exam::answer::{Answer, Choice};
+use crate::exam::answer::{ExamAnswer, PaxosPast};
 use crate::exam::fate::Fate;
 use crate::exam::form::{Form, paxos};
 use std::collections::BTreeSet;
@@ -37,7 +37,7 @@ fn size(dice: &mut Rng) -> usize {
 }
 
 /// A problem set gives all of the further fields, none of them, or some.
-fn with_some(mut form: Form, fields: Vec<(usize, super::Field, u32)>, dice: &mut Rng) -> Form {
+fn with_some(mut form: Form, fields: Vec<(usize, super::ExamField, u32)>, dice: &mut Rng) -> Form {
     let share = dice.below(3);
     for (index, field, number) in fields {
         if dice.below(2) < share {
@@ -99,7 +99,7 @@ fn check_logs<R: Replicated>(protocol: Protocol, dice: &mut Rng) {
     check_lessons(&form, &answer);
 }
 
-fn check_leaders_and_fates(form: &Form, answer: &Answer, reference: &impl Replicated) {
+fn check_leaders_and_fates(form: &Form, answer: &ExamAnswer, reference: &impl Replicated) {
     let (count, address) = (form.servers as usize, form.address());
     let leaders = |among: &[usize]| -> BTreeSet<usize> {
         let groups = majorities(count, among);
@@ -132,7 +132,7 @@ fn check_leaders_and_fates(form: &Form, answer: &Answer, reference: &impl Replic
 }
 
 /// All that was really committed is called so, and no later leader lacks what is called so.
-fn check_past_and_future(form: &Form, answer: &Answer, mut real: impl Replicated, dice: &mut Rng) {
+fn check_past_and_future(form: &Form, answer: &ExamAnswer, mut real: impl Replicated, dice: &mut Rng) {
     let committed = answer.fates().into_iter().find(|(fate, _)| *fate == Fate::Committed);
     let committed = committed.map_or_default(|(_, entries)| entries);
     assert!(committed.starts_with(&ids(form.protocol, real.committed())), "{}", form.address());
@@ -143,7 +143,7 @@ fn check_past_and_future(form: &Form, answer: &Answer, mut real: impl Replicated
 }
 
 /// No guarantee breaks, all servers agree, and exactly the entries that the winner lacks are discarded.
-fn check_lessons(form: &Form, answer: &Answer) {
+fn check_lessons(form: &Form, answer: &ExamAnswer) {
     let disks: Vec<Vec<Zxid>> = answer.situation.state.servers().map(|(_, disk)| disk.entries(form.protocol)).collect();
     let all: BTreeSet<Zxid> = disks.iter().flatten().copied().collect();
 
@@ -194,9 +194,9 @@ fn check_paxos(dice: &mut Rng) {
 
     let chosen = real.chosen.map(String::from);
     let is_right = match answer.situation.choice() {
-        Choice::Made(_, value) => chosen.as_deref() == Some(value),
-        Choice::Possible(value) => ever.iter().eq([value]) && chosen.is_none_or(|chosen| chosen == value),
-        Choice::Open => chosen.is_none(),
+        PaxosPast::Made(_, value) => chosen.as_deref() == Some(value),
+        PaxosPast::Possible(value) => ever.iter().eq([value]) && chosen.is_none_or(|chosen| chosen == value),
+        PaxosPast::Open => chosen.is_none(),
     };
     assert!(is_right, "{address}");
 

@@ -4,9 +4,9 @@ mod questions;
 mod reference;
 mod small_states;
 
-use super::answer::Answer;
+use super::answer::ExamAnswer;
 use super::fate::ranges;
-use super::form::{Field, Form, FormEdit, PROTOCOLS, paxos};
+use super::form::{ExamField, Form, FormEdit, PROTOCOLS, paxos};
 use crate::route::Route;
 use crate::texts::{Lang, Texts};
 use std::rc::Rc;
@@ -15,10 +15,10 @@ use zebu_core::scenario::Player;
 use zebu_core::sim::initial_state::StateField;
 use zebu_core::sim::spec::Protocol;
 
-const LOG: Field = Field::Disk(StateField::Log);
-const EPOCH: Field = Field::Disk(StateField::Epoch);
-const PROMISED: Field = Field::Disk(StateField::Promised);
-const ACCEPTED: Field = Field::Disk(StateField::Accepted);
+const LOG: ExamField = ExamField::Disk(StateField::Log);
+const EPOCH: ExamField = ExamField::Disk(StateField::Epoch);
+const PROMISED: ExamField = ExamField::Disk(StateField::Promised);
+const ACCEPTED: ExamField = ExamField::Disk(StateField::Accepted);
 
 fn example(protocol: Protocol) -> Form {
     let mut form = Form { protocol, ..Form::default() };
@@ -36,7 +36,7 @@ fn form(protocol: Protocol, texts: &[impl ToString]) -> Form {
 }
 
 impl Form {
-    fn with(mut self, server: i64, field: Field, text: impl ToString) -> Form {
+    fn with(mut self, server: i64, field: ExamField, text: impl ToString) -> Form {
         self.change(FormEdit::Type(ServerId(server), field, text.to_string()));
         self
     }
@@ -51,7 +51,7 @@ impl Form {
     }
 
     /// The answer about a state that the protocol can reach.
-    fn answer(&self) -> Answer {
+    fn answer(&self) -> ExamAnswer {
         assert_eq!(self.warning(), None, "{}", self.address());
         self.read().unwrap().answer()
     }
@@ -64,7 +64,7 @@ impl Form {
         self.read().unwrap().remarks(&self.texts()).join(" ")
     }
 
-    fn mistake(&self, server: i64, field: Field) -> String {
+    fn mistake(&self, server: i64, field: ExamField) -> String {
         self.read().unwrap_err().message(&self.texts(), ServerId(server), field).unwrap()
     }
 
@@ -73,7 +73,7 @@ impl Form {
     }
 }
 
-impl Answer {
+impl ExamAnswer {
     fn texts(&self) -> Rc<Texts> {
         Texts::about(Lang::En, self.situation.spec.protocol)
     }

@@ -1,5 +1,5 @@
 use super::{ACCEPTED, EPOCH, LOG, PROMISED, form};
-use crate::exam::form::{Field, Form, PROTOCOLS, paxos};
+use crate::exam::form::{ExamField, Form, PROTOCOLS, paxos};
 use crate::texts::{Lang, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
@@ -160,7 +160,7 @@ fn any_text_gives_a_situation_or_messages_in_both_languages() {
         let mut form = Form { protocol, servers: 5, ..Form::default() }.down(&[5]);
         for _ in 0..=dice.below(4) {
             let text: String = (0..dice.below(8)).map(|_| signs[dice.below(signs.len() as u64) as usize]).collect();
-            form = form.with(dice.between(1, 5).cast_signed(), Field::ALL[dice.below(6) as usize], text);
+            form = form.with(dice.between(1, 5).cast_signed(), ExamField::ALL[dice.below(6) as usize], text);
         }
 
         let texts = Texts::about(Lang::Zh, protocol);
@@ -182,7 +182,7 @@ fn any_text_gives_a_situation_or_messages_in_both_languages() {
 
 #[test]
 fn a_pasted_table_fills_one_row_for_each_line() {
-    let rows = |mut form: Form, first: i64, field: Field, text: &str| {
+    let rows = |mut form: Form, first: i64, field: ExamField, text: &str| {
         for change in form.spread(ServerId(first), field, text) {
             form.change(change);
         }

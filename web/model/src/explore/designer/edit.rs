@@ -1,13 +1,13 @@
 //! The changes that a user can make to a deployment.
 
-use super::field::{Field, forget_round_trips, move_server};
-use super::refusal::Refusal;
+use super::field::{DeploymentField, forget_round_trips, move_server};
+use super::refusal::EditRefusal;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{DeployedServer, Deployment, Site};
 
 /// What can be moved to another site.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Piece {
+pub enum SitePiece {
     /// The server at this position.
     Server(usize),
     /// The clients of the site at this position.
@@ -16,9 +16,9 @@ pub enum Piece {
 
 /// A change. Sites and servers are given by their positions.
 #[derive(Clone)]
-pub enum Edit {
-    Set(Field, String),
-    Move(Piece, usize),
+pub enum DeploymentEdit {
+    Set(DeploymentField, String),
+    Move(SitePiece, usize),
     AddServer(usize),
     RemoveServer(usize),
     AddSite,
@@ -26,32 +26,34 @@ pub enum Edit {
     RemoveSite(usize),
 }
 
-impl Edit {
+impl DeploymentEdit {
     /// The valid deployment after this change.
-    pub fn applied_to(&self, before: &Deployment) -> Result<Deployment, Refusal> {
+    pub fn applied_to(&self, before: &Deployment) -> Result<Deployment, EditRefusal> {
         let mut deployment = before.clone();
         if self.is_outdated(before) {
             return Ok(deployment);
         }
 
         match *self {
-            Edit::Set(field, ref text) => field.set(&mut deployment, text.trim())?,
-            Edit::Move(Piece::Server(index), to) => move_server(&mut deployment, index, &before.sites[to].name),
-            Edit::Move(Piece::Clients(from), to) => {
+            DeploymentEdit::Set(field, ref text) => field.set(&mut deployment, text.trim())?,
+            DeploymentEdit::Move(SitePiece::Server(index), to) => {
+                move_server(&mut deployment, index, &before.sites[to].name)
+            }
+            DeploymentEdit::Move(SitePiece::Clients(from), to) => {
                 deployment.sites[from].clients = 0;
                 deployment.sites[to].clients += before.sites[from].clients;
             }
-            Edit::AddServer(site) => add_server(&mut deployment, site),
-            Edit::RemoveServer(index) => {
+            DeploymentEdit::AddServer(site) => add_server(&mut deployment, site),
+            DeploymentEdit::RemoveServer(index) => {
                 let removed = deployment.servers.remove(index);
                 deployment.leader.take_if(|leader| *leader == removed.id);
                 forget_round_trips(&mut deployment, &|ends| ends.contains(&None));
             }
-            Edit::AddSite => {
+            DeploymentEdit::AddSite => {
                 let name = ('A'..='Z').map(String::from).find(|name| before.site_index(name).is_none());
                 deployment.sites.extend(name.map(|name| Site { name, clients: 0 }));
             }
-            Edit::RemoveSite(site) => remove_site(&mut deployment, site),
+            DeploymentEdit::RemoveSite(site) => remove_site(&mut deployment, site),
         }
 
         complete_groups(&mut deployment);
@@ -64,12 +66,12 @@ impl Edit {
     fn is_outdated(&self, deployment: &Deployment) -> bool {
         let (sites, servers) = (deployment.sites.len(), deployment.servers.len());
         match *self {
-            Edit::Set(field, _) => !field.exists(deployment),
-            Edit::Move(Piece::Server(index), to) => index >= servers || to >= sites,
-            Edit::Move(Piece::Clients(from), to) => from.max(to) >= sites,
-            Edit::AddServer(site) | Edit::RemoveSite(site) => site >= sites,
-            Edit::RemoveServer(index) => index >= servers,
-            Edit::AddSite => false,
+            DeploymentEdit::Set(field, _) => !field.exists(deployment),
+            DeploymentEdit::Move(SitePiece::Server(index), to) => index >= servers || to >= sites,
+            DeploymentEdit::Move(SitePiece::Clients(from), to) => from.max(to) >= sites,
+            DeploymentEdit::AddServer(site) | DeploymentEdit::RemoveSite(site) => site >= sites,
+            DeploymentEdit::RemoveServer(index) => index >= servers,
+            DeploymentEdit::AddSite => false,
         }
     }
 }

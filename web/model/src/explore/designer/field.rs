@@ -1,6 +1,6 @@
 //! The values of a deployment, as the texts of fields.
 
-use super::refusal::Refusal;
+use super::refusal::EditRefusal;
 use crate::lessons::search::narrow;
 use crate::texts::deployments::milliseconds;
 use crate::texts::{Key, Texts};
@@ -8,7 +8,7 @@ use std::str::FromStr;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Assumed, DeployedServer, Deployment, Location, RoundTrip};
 
-/// The choices of [`Field::Groups`].
+/// The choices of [`DeploymentField::Groups`].
 pub const NO_GROUPS: &str = "none";
 pub const GROUPS_BY_SITE: &str = "by-site";
 pub const OWN_GROUPS: &str = "own";
@@ -17,13 +17,13 @@ pub const OWN_GROUPS: &str = "own";
 pub const VOTER: &str = "voter";
 pub const OBSERVER: &str = "observer";
 
-/// The choices of [`Field::ReadOnly`].
+/// The choices of [`DeploymentField::ReadOnly`].
 pub const OFF: &str = "off";
 pub const ON: &str = "on";
 
 /// A value of a deployment. Sites and servers are given by their positions, which survive a new name or id.
 #[derive(Clone, Copy)]
-pub enum Field {
+pub enum DeploymentField {
     Name,
     Leader,
     Groups,
@@ -57,13 +57,13 @@ pub enum ServerField {
     Sync,
 }
 
-impl Field {
+impl DeploymentField {
     /// Whether the deployment has its site or server.
     pub fn exists(self, deployment: &Deployment) -> bool {
         match self {
-            Field::SiteName(site) | Field::Clients(site) => site < deployment.sites.len(),
-            Field::RoundTrip(a, b) => a.max(b) < deployment.sites.len(),
-            Field::Server(index, _) => index < deployment.servers.len(),
+            DeploymentField::SiteName(site) | DeploymentField::Clients(site) => site < deployment.sites.len(),
+            DeploymentField::RoundTrip(a, b) => a.max(b) < deployment.sites.len(),
+            DeploymentField::Server(index, _) => index < deployment.servers.len(),
             _ => true,
         }
     }
@@ -72,124 +72,128 @@ impl Field {
     pub fn is_assumed(self, deployment: &Deployment) -> bool {
         let is = |value| deployment.assumed.contains(&value);
         match self {
-            Field::Groups | Field::Server(_, ServerField::Weight | ServerField::Group) => is(Assumed::Majority),
-            Field::LocalRoundTrip => is(Assumed::RoundTrips),
-            Field::Sync => is(Assumed::Sync),
-            Field::Server(index, ServerField::Sync) => is(Assumed::Sync) && deployment.servers[index].sync_us.is_none(),
-            Field::TickTime => is(Assumed::TickTime),
-            Field::InitLimit => is(Assumed::InitLimit),
-            Field::SyncLimit => is(Assumed::SyncLimit),
-            Field::MinSession => is(Assumed::MinSession),
-            Field::MaxSession => is(Assumed::MaxSession),
-            Field::Session => is(Assumed::Session) || is(Assumed::ShortestSession),
-            Field::Writes => is(Assumed::Writes),
-            Field::Reads => is(Assumed::Reads),
-            Field::DataSize => is(Assumed::DataSize),
-            Field::Bandwidth => is(Assumed::Bandwidth),
-            Field::ReadOnly => is(Assumed::ReadOnly),
-            Field::Server(_, ServerField::Site) => is(Assumed::OneSite),
-            Field::Clients(_) => is(Assumed::Clients) || is(Assumed::FewerClients),
-            Field::Name
-            | Field::Leader
-            | Field::SiteName(_)
-            | Field::RoundTrip(..)
-            | Field::Server(_, ServerField::Id | ServerField::Host | ServerField::Role) => false,
+            DeploymentField::Groups | DeploymentField::Server(_, ServerField::Weight | ServerField::Group) => {
+                is(Assumed::Majority)
+            }
+            DeploymentField::LocalRoundTrip => is(Assumed::RoundTrips),
+            DeploymentField::Sync => is(Assumed::Sync),
+            DeploymentField::Server(index, ServerField::Sync) => {
+                is(Assumed::Sync) && deployment.servers[index].sync_us.is_none()
+            }
+            DeploymentField::TickTime => is(Assumed::TickTime),
+            DeploymentField::InitLimit => is(Assumed::InitLimit),
+            DeploymentField::SyncLimit => is(Assumed::SyncLimit),
+            DeploymentField::MinSession => is(Assumed::MinSession),
+            DeploymentField::MaxSession => is(Assumed::MaxSession),
+            DeploymentField::Session => is(Assumed::Session) || is(Assumed::ShortestSession),
+            DeploymentField::Writes => is(Assumed::Writes),
+            DeploymentField::Reads => is(Assumed::Reads),
+            DeploymentField::DataSize => is(Assumed::DataSize),
+            DeploymentField::Bandwidth => is(Assumed::Bandwidth),
+            DeploymentField::ReadOnly => is(Assumed::ReadOnly),
+            DeploymentField::Server(_, ServerField::Site) => is(Assumed::OneSite),
+            DeploymentField::Clients(_) => is(Assumed::Clients) || is(Assumed::FewerClients),
+            DeploymentField::Name
+            | DeploymentField::Leader
+            | DeploymentField::SiteName(_)
+            | DeploymentField::RoundTrip(..)
+            | DeploymentField::Server(_, ServerField::Id | ServerField::Host | ServerField::Role) => false,
         }
     }
 
     /// Its name in the reader's language. A key of `zoo.cfg` stays as it is.
     pub fn label(self, texts: &Texts) -> String {
         texts.t(match self {
-            Field::Name => Key::DesignerName,
-            Field::Leader => Key::DeploymentSettingLeader,
-            Field::Groups => Key::DeploymentSettingGroups,
-            Field::LocalRoundTrip => Key::DeploymentSettingLocalRoundTripUs,
-            Field::Sync | Field::Server(_, ServerField::Sync) => Key::DeploymentSettingSyncUs,
-            Field::TickTime => Key::DeploymentSettingTickTime,
-            Field::InitLimit => return "initLimit".into(),
-            Field::SyncLimit => return "syncLimit".into(),
-            Field::MinSession => return "minSessionTimeout".into(),
-            Field::MaxSession => return "maxSessionTimeout".into(),
-            Field::Session => Key::DeploymentSettingSessionMs,
-            Field::Writes => Key::DeploymentSettingWritesPerSecond,
-            Field::Reads => Key::DeploymentSettingReadsPerSecond,
-            Field::DataSize => Key::DeploymentSettingDataMb,
-            Field::Bandwidth => Key::DeploymentSettingBandwidthMbit,
-            Field::ReadOnly => Key::DeploymentSettingReadOnly,
-            Field::SiteName(_) => Key::DesignerSiteName,
-            Field::Clients(_) => Key::DesignerClientsCount,
-            Field::RoundTrip(..) => Key::DeploymentSettingRoundTripsUs,
-            Field::Server(_, ServerField::Id) => Key::DeploymentSettingId,
-            Field::Server(_, ServerField::Host) => Key::DeploymentSettingHost,
-            Field::Server(_, ServerField::Site) => Key::DeploymentSettingSite,
-            Field::Server(_, ServerField::Role) => Key::DeploymentSettingRole,
-            Field::Server(_, ServerField::Weight) => Key::DeploymentSettingWeight,
-            Field::Server(_, ServerField::Group) => Key::DeploymentSettingGroup,
+            DeploymentField::Name => Key::DesignerName,
+            DeploymentField::Leader => Key::DeploymentSettingLeader,
+            DeploymentField::Groups => Key::DeploymentSettingGroups,
+            DeploymentField::LocalRoundTrip => Key::DeploymentSettingLocalRoundTripUs,
+            DeploymentField::Sync | DeploymentField::Server(_, ServerField::Sync) => Key::DeploymentSettingSyncUs,
+            DeploymentField::TickTime => Key::DeploymentSettingTickTime,
+            DeploymentField::InitLimit => return "initLimit".into(),
+            DeploymentField::SyncLimit => return "syncLimit".into(),
+            DeploymentField::MinSession => return "minSessionTimeout".into(),
+            DeploymentField::MaxSession => return "maxSessionTimeout".into(),
+            DeploymentField::Session => Key::DeploymentSettingSessionMs,
+            DeploymentField::Writes => Key::DeploymentSettingWritesPerSecond,
+            DeploymentField::Reads => Key::DeploymentSettingReadsPerSecond,
+            DeploymentField::DataSize => Key::DeploymentSettingDataMb,
+            DeploymentField::Bandwidth => Key::DeploymentSettingBandwidthMbit,
+            DeploymentField::ReadOnly => Key::DeploymentSettingReadOnly,
+            DeploymentField::SiteName(_) => Key::DesignerSiteName,
+            DeploymentField::Clients(_) => Key::DesignerClientsCount,
+            DeploymentField::RoundTrip(..) => Key::DeploymentSettingRoundTripsUs,
+            DeploymentField::Server(_, ServerField::Id) => Key::DeploymentSettingId,
+            DeploymentField::Server(_, ServerField::Host) => Key::DeploymentSettingHost,
+            DeploymentField::Server(_, ServerField::Site) => Key::DeploymentSettingSite,
+            DeploymentField::Server(_, ServerField::Role) => Key::DeploymentSettingRole,
+            DeploymentField::Server(_, ServerField::Weight) => Key::DeploymentSettingWeight,
+            DeploymentField::Server(_, ServerField::Group) => Key::DeploymentSettingGroup,
         })
     }
 
     pub fn get(self, deployment: &Deployment) -> String {
         let Deployment { timeouts, load, sites, .. } = deployment;
         match self {
-            Field::Name => deployment.name.clone(),
-            Field::Leader => deployment.leader.map_or_default(|id| id.to_string()),
-            Field::Groups => grouping(deployment).into(),
-            Field::LocalRoundTrip => milliseconds(deployment.local_round_trip_us),
-            Field::Sync => milliseconds(deployment.sync_us),
-            Field::TickTime => timeouts.tick_ms.to_string(),
-            Field::InitLimit => timeouts.init_limit.to_string(),
-            Field::SyncLimit => timeouts.sync_limit.to_string(),
-            Field::MinSession => timeouts.session_limits_ms().0.to_string(),
-            Field::MaxSession => timeouts.session_limits_ms().1.to_string(),
-            Field::Session => load.session_ms.to_string(),
-            Field::Writes => load.writes_per_second.to_string(),
-            Field::Reads => load.reads_per_second.to_string(),
-            Field::DataSize => deployment.data_mb.to_string(),
-            Field::Bandwidth => deployment.bandwidth_mbit.to_string(),
-            Field::ReadOnly => if deployment.read_only { ON } else { OFF }.into(),
-            Field::SiteName(site) => sites[site].name.clone(),
-            Field::Clients(site) => sites[site].clients.to_string(),
-            Field::RoundTrip(a, b) => {
+            DeploymentField::Name => deployment.name.clone(),
+            DeploymentField::Leader => deployment.leader.map_or_default(|id| id.to_string()),
+            DeploymentField::Groups => grouping(deployment).into(),
+            DeploymentField::LocalRoundTrip => milliseconds(deployment.local_round_trip_us),
+            DeploymentField::Sync => milliseconds(deployment.sync_us),
+            DeploymentField::TickTime => timeouts.tick_ms.to_string(),
+            DeploymentField::InitLimit => timeouts.init_limit.to_string(),
+            DeploymentField::SyncLimit => timeouts.sync_limit.to_string(),
+            DeploymentField::MinSession => timeouts.session_limits_ms().0.to_string(),
+            DeploymentField::MaxSession => timeouts.session_limits_ms().1.to_string(),
+            DeploymentField::Session => load.session_ms.to_string(),
+            DeploymentField::Writes => load.writes_per_second.to_string(),
+            DeploymentField::Reads => load.reads_per_second.to_string(),
+            DeploymentField::DataSize => deployment.data_mb.to_string(),
+            DeploymentField::Bandwidth => deployment.bandwidth_mbit.to_string(),
+            DeploymentField::ReadOnly => if deployment.read_only { ON } else { OFF }.into(),
+            DeploymentField::SiteName(site) => sites[site].name.clone(),
+            DeploymentField::Clients(site) => sites[site].clients.to_string(),
+            DeploymentField::RoundTrip(a, b) => {
                 milliseconds(deployment.round_trip_us(&location(deployment, a), &location(deployment, b)))
             }
-            Field::Server(index, field) => field.get(deployment, &deployment.servers[index]),
+            DeploymentField::Server(index, field) => field.get(deployment, &deployment.servers[index]),
         }
     }
 
     /// An empty text gives an optional value its default. The result may be an invalid deployment.
-    pub fn set(self, deployment: &mut Deployment, text: &str) -> Result<(), Refusal> {
+    pub fn set(self, deployment: &mut Deployment, text: &str) -> Result<(), EditRefusal> {
         let Deployment { timeouts, load, .. } = deployment;
         match self {
-            Field::Name => deployment.name = text.into(),
-            Field::Leader => deployment.leader = optional(text, whole)?.map(ServerId),
-            Field::Groups => set_groups(deployment, text),
-            Field::LocalRoundTrip => {
+            DeploymentField::Name => deployment.name = text.into(),
+            DeploymentField::Leader => deployment.leader = optional(text, whole)?.map(ServerId),
+            DeploymentField::Groups => set_groups(deployment, text),
+            DeploymentField::LocalRoundTrip => {
                 deployment.local_round_trip_us = time_us(text)?;
                 forget_round_trips(deployment, &|[a, b]| a == b);
             }
-            Field::Sync => {
+            DeploymentField::Sync => {
                 deployment.sync_us = time_us(text)?;
                 deployment.servers.iter_mut().for_each(|server| server.sync_us = None);
             }
-            Field::TickTime => timeouts.tick_ms = time_ms(text)?,
-            Field::InitLimit => timeouts.init_limit = whole(text)?,
-            Field::SyncLimit => timeouts.sync_limit = whole(text)?,
-            Field::MinSession => timeouts.min_session_ms = optional(text, time_ms)?,
-            Field::MaxSession => timeouts.max_session_ms = optional(text, time_ms)?,
-            Field::Session => load.session_ms = time_ms(text)?,
-            Field::Writes => load.writes_per_second = whole(text)?,
-            Field::Reads => load.reads_per_second = optional(text, whole)?.unwrap_or(0),
-            Field::DataSize => deployment.data_mb = optional(text, whole)?.unwrap_or(0),
-            Field::Bandwidth => deployment.bandwidth_mbit = whole(text)?,
-            Field::ReadOnly => deployment.set_read_only(text == ON),
-            Field::SiteName(site) => rename_site(deployment, site, text),
-            Field::Clients(site) => deployment.sites[site].clients = optional(text, whole)?.unwrap_or(0),
-            Field::RoundTrip(a, b) => {
+            DeploymentField::TickTime => timeouts.tick_ms = time_ms(text)?,
+            DeploymentField::InitLimit => timeouts.init_limit = whole(text)?,
+            DeploymentField::SyncLimit => timeouts.sync_limit = whole(text)?,
+            DeploymentField::MinSession => timeouts.min_session_ms = optional(text, time_ms)?,
+            DeploymentField::MaxSession => timeouts.max_session_ms = optional(text, time_ms)?,
+            DeploymentField::Session => load.session_ms = time_ms(text)?,
+            DeploymentField::Writes => load.writes_per_second = whole(text)?,
+            DeploymentField::Reads => load.reads_per_second = optional(text, whole)?.unwrap_or(0),
+            DeploymentField::DataSize => deployment.data_mb = optional(text, whole)?.unwrap_or(0),
+            DeploymentField::Bandwidth => deployment.bandwidth_mbit = whole(text)?,
+            DeploymentField::ReadOnly => deployment.set_read_only(text == ON),
+            DeploymentField::SiteName(site) => rename_site(deployment, site, text),
+            DeploymentField::Clients(site) => deployment.sites[site].clients = optional(text, whole)?.unwrap_or(0),
+            DeploymentField::RoundTrip(a, b) => {
                 forget_round_trips(deployment, &|ends| ends.contains(&Some(a)) && ends.contains(&Some(b)));
                 let between = [location(deployment, a), location(deployment, b)];
                 deployment.round_trips.push(RoundTrip { between, us: time_us(text)? });
             }
-            Field::Server(index, field) => field.set(deployment, index, text)?,
+            DeploymentField::Server(index, field) => field.set(deployment, index, text)?,
         }
         Ok(())
     }
@@ -208,7 +212,7 @@ impl ServerField {
         }
     }
 
-    fn set(self, deployment: &mut Deployment, index: usize, text: &str) -> Result<(), Refusal> {
+    fn set(self, deployment: &mut Deployment, index: usize, text: &str) -> Result<(), EditRefusal> {
         let server = &mut deployment.servers[index];
         match self {
             ServerField::Id => renumber(deployment, index, ServerId(whole(text)?)),
@@ -293,29 +297,29 @@ fn location(deployment: &Deployment, site: usize) -> Location {
     Location::Site(deployment.sites[site].name.clone())
 }
 
-fn optional<T>(text: &str, read: fn(&str) -> Result<T, Refusal>) -> Result<Option<T>, Refusal> {
+fn optional<T>(text: &str, read: fn(&str) -> Result<T, EditRefusal>) -> Result<Option<T>, EditRefusal> {
     (!text.is_empty()).then(|| read(text)).transpose()
 }
 
-fn whole<T: FromStr>(text: &str) -> Result<T, Refusal> {
-    plain(text).parse().ok().filter(|_| !text.starts_with('-')).ok_or(Refusal::NotAWholeNumber)
+fn whole<T: FromStr>(text: &str) -> Result<T, EditRefusal> {
+    plain(text).parse().ok().filter(|_| !text.starts_with('-')).ok_or(EditRefusal::NotAWholeNumber)
 }
 
-fn time_ms(text: &str) -> Result<u32, Refusal> {
+fn time_ms(text: &str) -> Result<u32, EditRefusal> {
     Ok(time(text)?.round() as u32)
 }
 
-fn time_us(text: &str) -> Result<u32, Refusal> {
+fn time_us(text: &str) -> Result<u32, EditRefusal> {
     Ok((time(text)? * 1000.0).round() as u32)
 }
 
 /// The milliseconds of `80`, `0.5 ms` or `3.9 s`. A comma is refused, because `2,000` has two meanings.
-fn time(text: &str) -> Result<f64, Refusal> {
+fn time(text: &str) -> Result<f64, EditRefusal> {
     const UNITS: [(&str, f64); 5] = [("ms", 1.0), ("毫秒", 1.0), ("s", 1000.0), ("秒", 1000.0), ("", 1.0)];
 
     let text = plain(text);
     let in_unit = |(unit, factor): (&str, f64)| Some(text.strip_suffix(unit)?.parse::<f64>().ok()? * factor);
-    UNITS.into_iter().find_map(in_unit).filter(|ms| *ms >= 0.0).ok_or(Refusal::NotATime)
+    UNITS.into_iter().find_map(in_unit).filter(|ms| *ms >= 0.0).ok_or(EditRefusal::NotATime)
 }
 
 fn plain(text: &str) -> String {

@@ -1,6 +1,6 @@
 //! Reads a deployment from a `zoo.cfg`, a saved deployment or a scenario file.
 
-use super::refusal::Refusal;
+use super::refusal::EditRefusal;
 use crate::texts::{Key, Texts};
 use zebu_core::sim::deployment::Deployment;
 use zebu_scenario_file::import::{ImportError, MAX_SIZE, Remark};
@@ -13,9 +13,9 @@ pub struct Importer {
 }
 
 impl Importer {
-    pub fn read(&mut self, files: Vec<File>) -> Result<(Deployment, Vec<Remark>), Refusal> {
+    pub fn read(&mut self, files: Vec<File>) -> Result<(Deployment, Vec<Remark>), EditRefusal> {
         if files.iter().any(|file| file.bytes.len() > MAX_SIZE) {
-            return Err(Refusal::Configuration(ImportError::TooLarge));
+            return Err(EditRefusal::Configuration(ImportError::TooLarge));
         }
         if let [file] = &files[..]
             && let text = zebu_scenario_file::decode(&file.bytes)
@@ -33,7 +33,7 @@ impl Importer {
         if matches!(result, Err(ImportError::NeedsDynamicFile)) && self.waiting.is_empty() {
             self.waiting = files;
         }
-        result.map_err(Refusal::Configuration)
+        result.map_err(EditRefusal::Configuration)
     }
 }
 
@@ -42,8 +42,8 @@ fn from_configuration(earlier: &[File], new: &[File]) -> Result<(Deployment, Vec
     zebu_scenario_file::import::deployment(&files).map(|import| (import.deployment, import.remarks))
 }
 
-fn from_json(text: &str) -> Result<Deployment, Refusal> {
-    let deployment = setup::deployment_in(text).map_err(Refusal::Json)?.ok_or(Refusal::NoDeployment)?;
+fn from_json(text: &str) -> Result<Deployment, EditRefusal> {
+    let deployment = setup::deployment_in(text).map_err(EditRefusal::Json)?.ok_or(EditRefusal::NoDeployment)?;
     deployment.validate()?;
     Ok(deployment)
 }

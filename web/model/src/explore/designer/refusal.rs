@@ -9,7 +9,7 @@ use zebu_scenario_file::Problem;
 use zebu_scenario_file::import::ImportError;
 
 #[derive(Debug, PartialEq)]
-pub enum Refusal {
+pub enum EditRefusal {
     NotAWholeNumber,
     NotATime,
     DamagedLink,
@@ -20,7 +20,7 @@ pub enum Refusal {
     Deployment(DeploymentError),
 }
 
-impl Refusal {
+impl EditRefusal {
     pub fn describe(&self, texts: &Texts) -> String {
         match self {
             Self::NotAWholeNumber => texts.t(Key::DesignerRefusedNumber),
@@ -49,17 +49,17 @@ fn of_configuration(texts: &Texts, error: &ImportError) -> String {
     }
 }
 
-impl From<DeploymentError> for Refusal {
-    fn from(error: DeploymentError) -> Refusal {
-        Refusal::Deployment(error)
+impl From<DeploymentError> for EditRefusal {
+    fn from(error: DeploymentError) -> EditRefusal {
+        EditRefusal::Deployment(error)
     }
 }
 
-impl From<LinkError> for Refusal {
-    fn from(error: LinkError) -> Refusal {
+impl From<LinkError> for EditRefusal {
+    fn from(error: LinkError) -> EditRefusal {
         match error {
-            LinkError::Damaged => Refusal::DamagedLink,
-            LinkError::Deployment(error) => Refusal::Deployment(error),
+            LinkError::Damaged => EditRefusal::DamagedLink,
+            LinkError::Deployment(error) => EditRefusal::Deployment(error),
         }
     }
 }

@@ -1,7 +1,7 @@
-use super::edit::{Edit, Piece};
-use super::field::{Field, GROUPS_BY_SITE, OBSERVER, ServerField};
+use super::edit::{DeploymentEdit, SitePiece};
+use super::field::{DeploymentField, GROUPS_BY_SITE, OBSERVER, ServerField};
 use super::import::Importer;
-use super::refusal::Refusal;
+use super::refusal::EditRefusal;
 use crate::explore::designer::import::File;
 use crate::texts::{Lang, Texts};
 use zebu_core::id::ServerId;
@@ -9,11 +9,11 @@ use zebu_core::sim::deployment::{Deployment, Location, Preset, RoundTrip};
 use zebu_scenario_file::import::ImportError;
 use zebu_scenario_file::import::Invalid;
 
-fn set(field: Field, text: &str) -> Edit {
-    Edit::Set(field, text.into())
+fn set(field: DeploymentField, text: &str) -> DeploymentEdit {
+    DeploymentEdit::Set(field, text.into())
 }
 
-fn edited(preset: Preset, edits: &[Edit]) -> Result<Deployment, Refusal> {
+fn edited(preset: Preset, edits: &[DeploymentEdit]) -> Result<Deployment, EditRefusal> {
     edits.iter().try_fold(preset.deployment(), |deployment, edit| edit.applied_to(&deployment))
 }
 
@@ -23,27 +23,37 @@ fn file(text: &str) -> Vec<File> {
 
 #[test]
 fn new_names_and_ids_keep_round_trips_and_the_leader() {
-    let edits =
-        [set(Field::Leader, "5"), set(Field::SiteName(2), " 上海 "), set(Field::Server(4, ServerField::Id), "0")];
+    let edits = [
+        set(DeploymentField::Leader, "5"),
+        set(DeploymentField::SiteName(2), " 上海 "),
+        set(DeploymentField::Server(4, ServerField::Id), "0"),
+    ];
     let deployment = edited(Preset::TieBreaker, &edits).unwrap();
 
-    assert_eq!(Field::RoundTrip(0, 2).get(&deployment), "30");
+    assert_eq!(DeploymentField::RoundTrip(0, 2).get(&deployment), "30");
     assert!(deployment.servers_in("上海").eq([ServerId(0)]));
     assert_eq!(deployment.leader, Some(ServerId(0)));
-    assert_eq!(Edit::RemoveServer(4).applied_to(&deployment).unwrap().leader, None);
+    assert_eq!(DeploymentEdit::RemoveServer(4).applied_to(&deployment).unwrap().leader, None);
 }
 
 #[test]
 fn a_removed_site_leaves_its_servers_and_clients_to_another() {
-    let edits = [Edit::Move(Piece::Clients(1), 2), Edit::RemoveSite(2), Edit::RemoveSite(2)];
+    let edits =
+        [DeploymentEdit::Move(SitePiece::Clients(1), 2), DeploymentEdit::RemoveSite(2), DeploymentEdit::RemoveSite(2)];
     let deployment = edited(Preset::TieBreaker, &edits).unwrap();
     assert_eq!((deployment.sites.len(), deployment.servers_in("A").count(), deployment.sites[0].clients), (2, 3, 8));
 }
 
 #[test]
 fn new_voters_get_a_group() {
-    let observer = set(Field::Server(0, ServerField::Role), OBSERVER);
-    let edits = [set(Field::Groups, GROUPS_BY_SITE), observer, Edit::AddServer(1), Edit::AddSite, Edit::AddServer(2)];
+    let observer = set(DeploymentField::Server(0, ServerField::Role), OBSERVER);
+    let edits = [
+        set(DeploymentField::Groups, GROUPS_BY_SITE),
+        observer,
+        DeploymentEdit::AddServer(1),
+        DeploymentEdit::AddSite,
+        DeploymentEdit::AddServer(2),
+    ];
     let lines = edited(Preset::TwoSites, &edits).unwrap().member_lines();
     assert!(lines.ends_with("group.1=2:3\ngroup.2=4:5:6\ngroup.3=7"), "{lines}");
 }
@@ -54,7 +64,11 @@ fn a_typed_round_trip_or_a_move_replaces_a_measured_one() {
     let mut measured = Preset::TwoSites.deployment();
     measured.round_trips.push(RoundTrip { between: between.clone(), us: 77 });
 
-    let edits = [set(Field::RoundTrip(0, 1), "80"), set(Field::LocalRoundTrip, "1"), Edit::Move(Piece::Server(0), 1)];
+    let edits = [
+        set(DeploymentField::RoundTrip(0, 1), "80"),
+        set(DeploymentField::LocalRoundTrip, "1"),
+        DeploymentEdit::Move(SitePiece::Server(0), 1),
+    ];
     let times = edits.map(|edit| edit.applied_to(&measured).unwrap().round_trip_us(&between[0], &between[1]));
     assert_eq!(times, [77, 1000, 10_000]);
 }
@@ -63,20 +77,27 @@ fn a_typed_round_trip_or_a_move_replaces_a_measured_one() {
 fn times_are_read_as_people_type_them() {
     for (typed, shown) in [("0.25", "0.25"), ("3.9 s", "3900"), ("８０ms", "80"), ("2 000", "2000"), ("2秒", "2000")]
     {
-        assert_eq!(Field::Sync.get(&edited(Preset::OneSite, &[set(Field::Sync, typed)]).unwrap()), shown);
+        assert_eq!(
+            DeploymentField::Sync.get(&edited(Preset::OneSite, &[set(DeploymentField::Sync, typed)]).unwrap()),
+            shown
+        );
     }
     for typed in ["", "-1", "2,000", "NaN", "fast"] {
-        assert_eq!(edited(Preset::OneSite, &[set(Field::Sync, typed)]), Err(Refusal::NotATime), "{typed}");
+        assert_eq!(
+            edited(Preset::OneSite, &[set(DeploymentField::Sync, typed)]),
+            Err(EditRefusal::NotATime),
+            "{typed}"
+        );
     }
 }
 
 #[test]
 fn refusals_give_the_reason_in_both_languages() {
-    let no_weights = (0..5).map(|index| set(Field::Server(index, ServerField::Weight), "0"));
+    let no_weights = (0..5).map(|index| set(DeploymentField::Server(index, ServerField::Weight), "0"));
     for (edits, english, chinese) in [
-        (vec![set(Field::Sync, "1e99")], "0.001 to 60000", "0.001 到 60000"),
-        (vec![Edit::AddServer(0); 7], "1 to 11", "1 到 11"),
-        (vec![set(Field::SiteName(0), "B")], "the name B", "都叫 B"),
+        (vec![set(DeploymentField::Sync, "1e99")], "0.001 to 60000", "0.001 到 60000"),
+        (vec![DeploymentEdit::AddServer(0); 7], "1 to 11", "1 到 11"),
+        (vec![set(DeploymentField::SiteName(0), "B")], "the name B", "都叫 B"),
         (no_weights.collect(), "No quorum", "法定人数"),
     ] {
         let refusal = edited(Preset::TwoSites, &edits).unwrap_err();
@@ -91,7 +112,7 @@ fn a_configuration_waits_for_its_dynamic_file_and_keeps_its_secrets() {
                          dynamicConfigFile=/secret/zoo.cfg.dynamic";
     let mut importer = Importer::default();
     for _ in 0..2 {
-        assert_eq!(importer.read(file(configuration)), Err(Refusal::Configuration(ImportError::NeedsDynamicFile)));
+        assert_eq!(importer.read(file(configuration)), Err(EditRefusal::Configuration(ImportError::NeedsDynamicFile)));
     }
 
     let (deployment, _) = importer.read(file("server.0=a:2888:3888;2181\nserver.11=b:2888:3888;2181")).unwrap();
@@ -109,14 +130,19 @@ fn saved_deployments_and_scenarios_are_read() {
     {
         assert_eq!(read(text), Ok(Preset::TieBreaker.deployment()));
     }
-    assert_eq!(read(r#"{"steps":[]}"#), Err(Refusal::NoDeployment));
-    assert!(matches!(read(&saved[..40]), Err(Refusal::Json(_))));
+    assert_eq!(read(r#"{"steps":[]}"#), Err(EditRefusal::NoDeployment));
+    assert!(matches!(read(&saved[..40]), Err(EditRefusal::Json(_))));
 }
 
 #[test]
 fn a_server_takes_its_share_of_the_clients_with_it() {
     let mut deployment = Preset::OneSite.deployment();
-    for edit in [Edit::AddSite, Edit::Move(Piece::Server(1), 1), Edit::AddSite, Edit::Move(Piece::Server(2), 2)] {
+    for edit in [
+        DeploymentEdit::AddSite,
+        DeploymentEdit::Move(SitePiece::Server(1), 1),
+        DeploymentEdit::AddSite,
+        DeploymentEdit::Move(SitePiece::Server(2), 2),
+    ] {
         deployment = edit.applied_to(&deployment).unwrap();
     }
     assert_eq!(Vec::from_iter(deployment.sites.iter().map(|site| site.clients)), [2, 2, 2]);
@@ -132,13 +158,13 @@ fn a_mistake_in_a_configuration_is_placed_and_named_in_the_readers_language() {
     ] {
         let bytes = format!("{first_line}\ninitLimit=10\nsyncLimit=5\n{servers}").into_bytes();
         let refusal = Importer::default().read(vec![File { name: "zoo.cfg".into(), bytes }]).unwrap_err();
-        let Refusal::Configuration(ImportError::Invalid(message)) = &refusal else { panic!("{refusal:?}") };
+        let EditRefusal::Configuration(ImportError::Invalid(message)) = &refusal else { panic!("{refusal:?}") };
 
         assert!(refusal.describe(&Texts::load(Lang::En)).ends_with(&message.to_string()), "{message}");
         assert!(refusal.describe(&Texts::load(Lang::Zh)).contains(chinese), "{message}");
     }
 
     let missing = Invalid::Missing { file: "zoo.cfg".into(), key: "initLimit".into(), what: "add it".into() };
-    let missing = Refusal::Configuration(ImportError::Invalid(missing));
+    let missing = EditRefusal::Configuration(ImportError::Invalid(missing));
     assert!(missing.describe(&Texts::load(Lang::Zh)).contains("zoo.cfg 缺少 initLimit。"));
 }

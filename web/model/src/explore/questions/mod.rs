@@ -15,7 +15,7 @@ use zebu_core::sim::timed_fault::{FailureSpec, FaultSpec};
 mod tests;
 
 /// A question.
-pub struct Question {
+pub struct ExploreQuestion {
     pub name: &'static str,
     /// The question itself, and then its variants.
     pub titles: &'static [Key],
@@ -53,86 +53,86 @@ pub fn wanted_report(address: &str) -> Option<WantedReport> {
     [WantedReport::Single, WantedReport::Maintenance].into_iter().find(|wanted| address.ends_with(wanted.query()))
 }
 
-pub static QUESTIONS: [Question; 14] = [
-    Question {
+pub static QUESTIONS: [ExploreQuestion; 14] = [
+    ExploreQuestion {
         name: "three-or-five",
         titles: &[Key::QuestionsThreeOrFive],
         search_words: Key::QuestionsThreeOrFiveWords,
         setups: three_or_five,
     },
-    Question {
+    ExploreQuestion {
         name: "placement",
         titles: &[Key::QuestionsPlacement],
         search_words: Key::QuestionsPlacementWords,
         setups: placement,
     },
-    Question {
+    ExploreQuestion {
         name: "one-way",
         titles: &[Key::QuestionsOneWay, Key::QuestionsOneWay2],
         search_words: Key::QuestionsOneWayWords,
         setups: one_way,
     },
-    Question {
+    ExploreQuestion {
         name: "slow-sync",
         titles: &[Key::QuestionsSlowSync, Key::QuestionsSlowSync2, Key::QuestionsSlowSync3],
         search_words: Key::QuestionsSlowSyncWords,
         setups: slow_sync,
     },
-    Question {
+    ExploreQuestion {
         name: "paused-holder",
         titles: &[Key::QuestionsPausedHolder],
         search_words: Key::QuestionsPausedHolderWords,
         setups: || vec![Setup::Lesson("paused-lock-holder")],
     },
-    Question {
+    ExploreQuestion {
         name: "timeouts",
         titles: &[Key::QuestionsTimeouts],
         search_words: Key::QuestionsTimeoutsWords,
         setups: timeouts,
     },
-    Question {
+    ExploreQuestion {
         name: "restart",
         titles: &[Key::QuestionsRestart, Key::QuestionsRestart2],
         search_words: Key::QuestionsRestartWords,
         setups: || vec![rolling_restart([1, 2, 3]), rolling_restart([3, 2, 1])],
     },
-    Question {
+    ExploreQuestion {
         name: "weights",
         titles: &[Key::QuestionsWeights, Key::QuestionsWeights2, Key::QuestionsWeights3],
         search_words: Key::QuestionsWeightsWords,
         setups: || vec![weights(), four_of_nine(true), four_of_nine(false)],
     },
-    Question {
+    ExploreQuestion {
         name: "lost-write",
         titles: &[Key::QuestionsLostWrite, Key::QuestionsLostWrite2],
         search_words: Key::QuestionsLostWriteWords,
         setups: || vec![Setup::Lesson("zookeeper-4643"), Setup::Lesson("zookeeper-4646")],
     },
-    Question {
+    ExploreQuestion {
         name: "damaged-data",
         titles: &[Key::QuestionsDamagedData],
         search_words: Key::QuestionsDamagedDataWords,
         setups: || vec![Setup::Lesson("stop-with-damaged-logs")],
     },
-    Question {
+    ExploreQuestion {
         name: "full-disks",
         titles: &[Key::QuestionsFullDisks],
         search_words: Key::QuestionsFullDisksWords,
         setups: || vec![run(Preset::OneSite.deployment(), [1, 2].map(server).map(FailureSpec::FullDisk).into())],
     },
-    Question {
+    ExploreQuestion {
         name: "much-data",
         titles: &[Key::QuestionsMuchData],
         search_words: Key::QuestionsMuchDataWords,
         setups: much_data,
     },
-    Question {
+    ExploreQuestion {
         name: "read-only",
         titles: &[Key::QuestionsReadOnly],
         search_words: Key::QuestionsReadOnlyWords,
         setups: read_only,
     },
-    Question {
+    ExploreQuestion {
         name: "reconnects",
         titles: &[Key::QuestionsReconnects],
         search_words: Key::QuestionsReconnectsWords,
@@ -157,7 +157,7 @@ impl Setup {
 }
 
 /// The questions that have all words of the query, the best first.
-pub fn find(query: &str) -> Vec<&'static Question> {
+pub fn find(query: &str) -> Vec<&'static ExploreQuestion> {
     thread_local! {
         static INDEX: Index = index();
     }
@@ -169,7 +169,7 @@ pub fn find(query: &str) -> Vec<&'static Question> {
 fn index() -> Index {
     let (english, chinese) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
     let both = |key| format!("{} {} ", english.t(key), chinese.t(key));
-    let text = |question: &Question| both(question.titles[0]) + &both(question.search_words);
+    let text = |question: &ExploreQuestion| both(question.titles[0]) + &both(question.search_words);
     Index::of_titles(QUESTIONS.iter().map(|question| (question.name, text(question))))
 }
 

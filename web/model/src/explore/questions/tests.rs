@@ -1,7 +1,7 @@
 //! The answers to the questions. `--nocapture` prints the figures.
 
 use super::*;
-use zebu_core::explore::{Exploration, Line, Measure, Options, Situation, TrialOutcome};
+use zebu_core::explore::{Exploration, Line, Measure, ReportOptions, Situation, TrialOutcome};
 use zebu_core::time::Instant;
 
 fn setups(name: &str) -> Vec<Setup> {
@@ -25,7 +25,7 @@ fn site_losses(name: &str) -> [Vec<Line>; 2] {
     [&both[0], &both[1]].map(|deployment| {
         let losses = deployment.sites.iter().map(|site| FailureSpec::PowerOff(Location::Site(site.name.clone())));
         let faults = losses.map(|loss| vec![loss.into()]).collect();
-        let report = Exploration::of_given(deployment, Options::default(), faults).unwrap().finish().unwrap();
+        let report = Exploration::of_given(deployment, ReportOptions::default(), faults).unwrap().finish().unwrap();
         report.lines().iter().filter(|line| matches!(line.situation(), Situation::Given(_))).cloned().collect()
     })
 }
@@ -121,7 +121,7 @@ fn much_data_takes_longer_than_init_limit_and_arrives() {
 /// A lesson checks its own answer when it runs.
 #[test]
 fn every_link_has_a_text_and_a_target() {
-    for Question { name, titles, setups, .. } in &QUESTIONS {
+    for ExploreQuestion { name, titles, setups, .. } in &QUESTIONS {
         assert_eq!(titles.len(), setups().len(), "{name}");
         for setup in setups() {
             if let Setup::Lesson(lesson) = setup {

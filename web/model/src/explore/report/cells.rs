@@ -15,7 +15,7 @@ pub const MEASURES: [Measure; 6] = [
     Measure::Latency,
 ];
 
-pub struct Cell {
+pub struct ReportCell {
     pub column: &'static str,
     /// The number of columns that it covers.
     pub width: usize,
@@ -28,20 +28,20 @@ pub struct Cell {
 }
 
 /// If writes stop, the reason takes the place of the time without writes.
-pub fn of(texts: &Texts, deployment: &Deployment, line: &Line) -> Vec<Cell> {
+pub fn of(texts: &Texts, deployment: &Deployment, line: &Line) -> Vec<ReportCell> {
     let verdict = verdict(texts, deployment, line);
     let figures = MEASURES[verdict.width - 1..].iter().map(|measure| figure(texts, deployment, line, *measure));
     [verdict].into_iter().chain(figures).collect()
 }
 
 /// For a deployment that has no such server or site.
-pub fn not_tried(texts: &Texts) -> Cell {
+pub fn not_tried(texts: &Texts) -> ReportCell {
     let text = texts.t(Key::ReportNotTried);
-    Cell { column: "writes", width: MEASURES.len() + 1, tone: "none", text, details: Vec::new(), run: None }
+    ReportCell { column: "writes", width: MEASURES.len() + 1, tone: "none", text, details: Vec::new(), run: None }
 }
 
 /// Whether writes go on.
-pub fn verdict(texts: &Texts, deployment: &Deployment, line: &Line) -> Cell {
+pub fn verdict(texts: &Texts, deployment: &Deployment, line: &Line) -> ReportCell {
     let outcomes = line.outcomes();
     let (tone, text) = match (outcomes.violation(), outcomes.stop()) {
         (Some(rule), _) => ("bad", texts.fill(Key::BarViolated, &[("rule", &wording::rule(texts, rule))])),
@@ -54,10 +54,17 @@ pub fn verdict(texts: &Texts, deployment: &Deployment, line: &Line) -> Cell {
     let details = catch_up.map(|us| texts.fill(Key::ReportCatchUp, &[("time", &shown(texts, Measure::CatchUp, us))]));
 
     let width = 1 + usize::from(outcomes.stop().is_some());
-    Cell { column: "writes", width, tone, text, details: Vec::from_iter(details), run: Some(outcomes.worst_run()) }
+    ReportCell {
+        column: "writes",
+        width,
+        tone,
+        text,
+        details: Vec::from_iter(details),
+        run: Some(outcomes.worst_run()),
+    }
 }
 
-fn figure(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure) -> Cell {
+fn figure(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure) -> ReportCell {
     let Figure { worst, worst_run, .. } = line.outcomes().figure(measure);
     let mut details = by_site(texts, deployment, line, measure);
     if measure == Measure::WriteWait && deployment.load.reads_per_second > 0 {
@@ -76,7 +83,14 @@ fn figure(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure)
         Figure::ENDLESS => "bad",
         _ => "plain",
     };
-    Cell { column: measure.name(), width: 1, tone, text: shown(texts, measure, worst), details, run: Some(worst_run) }
+    ReportCell {
+        column: measure.name(),
+        width: 1,
+        tone,
+        text: shown(texts, measure, worst),
+        details,
+        run: Some(worst_run),
+    }
 }
 
 /// The sites whose clients are affected. A wait counts from a second on.

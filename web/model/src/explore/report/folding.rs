@@ -72,12 +72,13 @@ fn worst(line: &Line, measure: Measure) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::explore::{Exploration, Options, side_by_side};
+    use zebu_core::explore::{Exploration, ReportOptions, side_by_side};
     use zebu_core::sim::deployment::Preset;
 
     #[test]
     fn three_servers_need_few_rows_and_no_line_is_left_out() {
-        let report = Exploration::new(&Preset::OneSite.deployment(), Options::default()).unwrap().finish().unwrap();
+        let report =
+            Exploration::new(&Preset::OneSite.deployment(), ReportOptions::default()).unwrap().finish().unwrap();
         let lines = side_by_side(&[&report]);
         let Folded { rows, harmless } = fold(&lines);
 

@@ -1,7 +1,7 @@
 //! The reports in progress, and the latest finished ones.
 
 use zebu_core::collections::BTreeMap;
-use zebu_core::explore::{Exploration, ExploreError, Line, Options, Progress, Report, Task, TrialOutcome};
+use zebu_core::explore::{Exploration, ExploreError, Line, Report, ReportOptions, ReportProgress, Task, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 
 /// Enough to undo an edit of a comparison without computing again.
@@ -10,7 +10,7 @@ const MAX_JOBS: usize = 4;
 /// A report is only handed out for exactly the deployment and options that it was made for.
 #[derive(Default)]
 pub struct Jobs {
-    pub options: Options,
+    pub options: ReportOptions,
     /// The latest is the last.
     jobs: Vec<Job>,
     /// The number of jobs that were ever begun.
@@ -31,15 +31,15 @@ struct Job {
     /// Outcomes that wait for those of earlier tasks.
     early: BTreeMap<usize, TrialOutcome>,
     deployment: Deployment,
-    options: Options,
+    options: ReportOptions,
     exploration: Result<Exploration, ExploreError>,
 }
 
 /// How far the reports of some deployments are.
 #[derive(Debug, PartialEq)]
-pub enum Status<'a> {
+pub enum ReportStatus<'a> {
     NotStarted,
-    Running(Progress),
+    Running(ReportProgress),
     Refused(&'a Deployment, &'a ExploreError),
     Done(Vec<&'a Report>),
 }
@@ -106,14 +106,16 @@ impl Jobs {
         true
     }
 
-    pub fn status(&self, deployments: &[Deployment]) -> Status<'_> {
+    pub fn status(&self, deployments: &[Deployment]) -> ReportStatus<'_> {
         let mut reports = Vec::new();
-        let mut sum = Progress { done: 0, total: 0 };
+        let mut sum = ReportProgress { done: 0, total: 0 };
         for deployment in deployments {
-            let Some(job) = self.position(deployment).map(|index| &self.jobs[index]) else { return Status::NotStarted };
+            let Some(job) = self.position(deployment).map(|index| &self.jobs[index]) else {
+                return ReportStatus::NotStarted;
+            };
             let exploration = match &job.exploration {
                 Ok(exploration) => exploration,
-                Err(error) => return Status::Refused(&job.deployment, error),
+                Err(error) => return ReportStatus::Refused(&job.deployment, error),
             };
             reports.extend(exploration.report());
             sum.done += exploration.progress().done;
@@ -121,9 +123,9 @@ impl Jobs {
         }
 
         match deployments.len() {
-            0 => Status::NotStarted,
-            count if count == reports.len() => Status::Done(reports),
-            _ => Status::Running(sum),
+            0 => ReportStatus::NotStarted,
+            count if count == reports.len() => ReportStatus::Done(reports),
+            _ => ReportStatus::Running(sum),
         }
     }
 

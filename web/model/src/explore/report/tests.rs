@@ -1,4 +1,4 @@
-use super::jobs::{Jobs, Status};
+use super::jobs::{Jobs, ReportStatus};
 use super::{cells, wording};
 use crate::texts::{Lang, Texts};
 use zebu_core::explore::{Conclusion, Finding, Scope, Stop, side_by_side};
@@ -22,25 +22,25 @@ fn finished(deployments: &[Deployment]) -> Jobs {
 fn a_report_outlasts_cancel_but_is_never_shown_for_something_else() {
     let both = [small(1), small(2)];
     let mut jobs = finished(&both[..1]);
-    assert_eq!(jobs.status(&both), Status::NotStarted);
+    assert_eq!(jobs.status(&both), ReportStatus::NotStarted);
 
     jobs.start(&both);
-    assert!(matches!(jobs.status(&both), Status::Running(progress) if progress.done > 0));
+    assert!(matches!(jobs.status(&both), ReportStatus::Running(progress) if progress.done > 0));
     jobs.cancel();
-    assert_eq!(jobs.status(&both), Status::NotStarted);
-    assert!(matches!(jobs.status(&both[..1]), Status::Done(_)));
+    assert_eq!(jobs.status(&both), ReportStatus::NotStarted);
+    assert!(matches!(jobs.status(&both[..1]), ReportStatus::Done(_)));
 
     jobs.options.seeds = 0;
-    assert_eq!(jobs.status(&both[..1]), Status::NotStarted);
+    assert_eq!(jobs.status(&both[..1]), ReportStatus::NotStarted);
     jobs.start(&both);
-    assert!(matches!(jobs.status(&both), Status::Refused(..)));
+    assert!(matches!(jobs.status(&both), ReportStatus::Refused(..)));
 }
 
 #[test]
 fn the_same_failure_shares_a_line_and_the_worst_come_first() {
     let both = [small(1), small(2)];
     let jobs = finished(&both);
-    let Status::Done(reports) = jobs.status(&both) else { panic!("not done") };
+    let ReportStatus::Done(reports) = jobs.status(&both) else { panic!("not done") };
 
     let (texts, lines) = (Texts::load(Lang::En), side_by_side(&reports));
     let crash = lines.iter().position(|line| wording::line(&texts, line.first) == "The leader crashes").unwrap();
@@ -74,7 +74,7 @@ fn every_line_and_finding_has_its_words_in_both_languages() {
     (jobs.options.seeds, jobs.options.maintenance) = (1, true);
     jobs.start(&one);
     while jobs.advance(&one, u64::MAX) {}
-    let Status::Done(reports) = jobs.status(&one) else { panic!("not done") };
+    let ReportStatus::Done(reports) = jobs.status(&one) else { panic!("not done") };
 
     for texts in [Lang::En, Lang::Zh].map(Texts::load) {
         let mut all = Vec::from_iter(reports[0].findings().iter().map(|finding| wording::finding(&texts, finding)));

@@ -213,13 +213,13 @@ pub fn refusal(texts: &Texts, error: &ExploreError) -> String {
 mod tests {
     use super::*;
     use crate::texts::Lang;
-    use zebu_core::explore::{Exploration, Options};
+    use zebu_core::explore::{Exploration, ReportOptions};
     use zebu_core::sim::deployment::Preset;
 
     /// The error names the option with a string, which the compiler can't check.
     #[test]
     fn an_option_that_is_out_of_range_is_named_in_the_readers_language() {
-        type Change = fn(&mut Options);
+        type Change = fn(&mut ReportOptions);
         let changes: [(Change, Key); 5] = [
             (|all| all.pause_ms = u32::MAX, Key::ReportOptionPauseMs),
             (|all| all.slow_disk_ms = u32::MAX, Key::ReportOptionSlowDiskMs),
@@ -229,7 +229,7 @@ mod tests {
         ];
         let texts = Texts::load(Lang::Zh);
         for (change, key) in changes {
-            let mut options = Options::default();
+            let mut options = ReportOptions::default();
             change(&mut options);
             let Err(error) = Exploration::new(&Preset::OneSite.deployment(), options) else { panic!("{key:?}") };
             assert!(refusal(&texts, &error).contains(&texts.t(key)), "{key:?}: {error}");

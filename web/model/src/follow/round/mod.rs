@@ -8,12 +8,12 @@ mod tests;
 use super::Followed;
 use super::decision::{Choice, Decision, Kind};
 use super::reaction::Reaction;
-use crate::course::exercise::{Exercise, ROUNDS, Subject};
+use crate::course::exercise::{Exercise, ExerciseSubject, ROUNDS};
 use crate::history::driver::{Driver, ScenarioOutcome};
 use crate::history::timeline::Timeline;
 use crate::texts::{Key, Lang, Texts};
 use serde_json::{Value, json};
-use situation::Situation;
+use situation::RoundSituation;
 use std::time::Duration;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::VoteCriterion;
@@ -47,13 +47,13 @@ impl Round {
     pub fn of(exercise: Exercise) -> Option<Round> {
         let (task, mut rng) = Task::draw(exercise)?;
         (0..MAX_SITUATIONS).find_map(|_| {
-            let mut situation = Situation::random(task.kind, task.field, &mut rng);
+            let mut situation = RoundSituation::random(task.kind, task.field, &mut rng);
             let (events, you) = task.find_in(situation.run()?, &mut rng)?;
 
             let note = match exercise.subject {
-                Subject::Write => Key::ExerciseWriteOver,
-                Subject::Election => Key::ExerciseElectionOver,
-                Subject::Recovery => Key::ExerciseRecoveryOver,
+                ExerciseSubject::Write => Key::ExerciseWriteOver,
+                ExerciseSubject::Election => Key::ExerciseElectionOver,
+                ExerciseSubject::Recovery => Key::ExerciseRecoveryOver,
             };
             situation.file["name"] = json!(format!("your-turn-{}", exercise.subject.lesson()));
             situation.file["title"] = text(exercise.subject.title(), you);
@@ -76,9 +76,9 @@ impl Task {
     /// Also returns the random numbers for the rest of the round.
     fn draw(Exercise { subject, seed, round }: Exercise) -> Option<(Task, Rng)> {
         let kinds: [Kind; ROUNDS] = match subject {
-            Subject::Write => [Kind::Commit, Kind::Ack, Kind::Commit, Kind::Commit],
-            Subject::Election => [Kind::Vote; ROUNDS],
-            Subject::Recovery => [Kind::Sync, Kind::Epoch, Kind::Sync, Kind::Sync],
+            ExerciseSubject::Write => [Kind::Commit, Kind::Ack, Kind::Commit, Kind::Commit],
+            ExerciseSubject::Election => [Kind::Vote; ROUNDS],
+            ExerciseSubject::Recovery => [Kind::Sync, Kind::Epoch, Kind::Sync, Kind::Sync],
         };
         let kind = *kinds.get(round)?;
 

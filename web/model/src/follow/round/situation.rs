@@ -9,7 +9,7 @@ use zebu_core::scenario::Run;
 /// Milliseconds between the proposals to two followers.
 const STAGGER: u64 = 40;
 
-pub(super) struct Situation {
+pub(super) struct RoundSituation {
     /// A scenario file without its steps.
     pub file: Value,
     pub steps: Vec<Value>,
@@ -24,8 +24,8 @@ struct Disk {
     promised: u64,
 }
 
-impl Situation {
-    pub fn random(kind: Kind, field: VoteCriterion, rng: &mut Rng) -> Situation {
+impl RoundSituation {
+    pub fn random(kind: Kind, field: VoteCriterion, rng: &mut Rng) -> RoundSituation {
         // With four servers, half of them is no majority.
         let servers = if kind == Kind::Commit { rng.between(3, 5) } else { 3 + 2 * rng.below(2) };
 
@@ -35,7 +35,7 @@ impl Situation {
             "settles_early": true, "first_vote": "present", "history_from_disk": kind != Kind::Sync,
         });
         let file = json!({ "name": "situation", "title": "Situation", "world": world });
-        let mut situation = Situation { file, steps: Vec::new() };
+        let mut situation = RoundSituation { file, steps: Vec::new() };
 
         match kind {
             Kind::Commit | Kind::Ack => situation.write(servers, rng),

@@ -1,7 +1,7 @@
 //! Exercises can't be guessed.
 
 use super::{Round, Task};
-use crate::course::exercise::{Exercise, ROUNDS, Subject};
+use crate::course::exercise::{Exercise, ExerciseSubject, ROUNDS};
 use crate::follow::Followed;
 use crate::follow::reaction::Reaction;
 use crate::history::driver::Driver;
@@ -9,7 +9,7 @@ use crate::history::timeline::Timeline;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-fn rounds(subject: Subject, seeds: Range<u64>) -> impl Iterator<Item = Exercise> {
+fn rounds(subject: ExerciseSubject, seeds: Range<u64>) -> impl Iterator<Item = Exercise> {
     seeds.flat_map(move |seed| (0..ROUNDS).map(move |round| Exercise { subject, seed, round }))
 }
 
@@ -31,7 +31,7 @@ fn clues(Exercise { seed, round, .. }: Exercise, earlier: &[usize]) -> Vec<(Stri
 /// "always the first", "always the longest" and "never the same twice".
 #[test]
 fn no_pattern_scores_better_than_chance() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         let (mut earlier, mut counts, mut scores) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
         let (mut by_chance, mut variance) = (0.0_f64, 0.0_f64);
 
@@ -60,7 +60,7 @@ fn no_pattern_scores_better_than_chance() {
 
 #[test]
 fn no_button_is_right_in_most_rounds_of_a_first_exercise() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         let first = Exercise::first(subject).seed;
         let tasks = rounds(subject, first..first + 1).map(|exercise| Task::draw(exercise).unwrap().0);
         let tasks: Vec<Task> = tasks.collect();
@@ -74,7 +74,7 @@ fn no_button_is_right_in_most_rounds_of_a_first_exercise() {
 
 #[test]
 fn the_core_gives_the_answer_that_was_drawn() {
-    for exercise in Subject::ALL.into_iter().flat_map(|subject| rounds(subject, 0..6)) {
+    for exercise in ExerciseSubject::ALL.into_iter().flat_map(|subject| rounds(subject, 0..6)) {
         let Round { run, you } = Round::of(exercise).unwrap();
         let mut timeline = Timeline::new(Driver::playing(run));
         while !timeline.step().unwrap().moved.starts_step {}

@@ -47,7 +47,7 @@ struct Joiner {
 }
 
 /// One move, and what has been found in it.
-struct Move<'a> {
+struct ObservedMove<'a> {
     driver: &'a Driver,
     records: &'a [TraceRecord],
     /// The world after it. That is expensive, and most moves don't need it.
@@ -87,8 +87,14 @@ impl Observer {
 
     /// Takes the records of the move that the driver has just made.
     pub fn observe(&mut self, driver: &Driver, records: &[TraceRecord]) -> Vec<OutcomeKind> {
-        let mut made =
-            Move { driver, records, view: OnceCell::new(), client: None, threatens_logs: false, outcomes: Vec::new() };
+        let mut made = ObservedMove {
+            driver,
+            records,
+            view: OnceCell::new(),
+            client: None,
+            threatens_logs: false,
+            outcomes: Vec::new(),
+        };
 
         // The writes of a steady load have no outcomes.
         let has_load = has_load(driver.world());
@@ -108,7 +114,7 @@ impl Observer {
         made.outcomes
     }
 
-    fn find_unheard_requests(&mut self, made: &mut Move<'_>) {
+    fn find_unheard_requests(&mut self, made: &mut ObservedMove<'_>) {
         if !self.requests.has_abandoned() {
             return;
         }
@@ -123,7 +129,7 @@ impl Observer {
         made.outcomes.extend(self.requests.take_unheard(has_message));
     }
 
-    fn take_request(&mut self, event: &TraceEvent, made: &mut Move<'_>) {
+    fn take_request(&mut self, event: &TraceEvent, made: &mut ObservedMove<'_>) {
         let ended = match event {
             TraceEvent::Command { command: Command::Ask { client, line, .. } } => {
                 return self.requests.make(*client, line);
@@ -148,7 +154,7 @@ impl Observer {
         made.outcomes.extend(self.requests.end(ended));
     }
 
-    fn take(&mut self, event: &TraceEvent, made: &mut Move<'_>) {
+    fn take(&mut self, event: &TraceEvent, made: &mut ObservedMove<'_>) {
         if let TraceEvent::Session { client, what, .. } = event {
             self.disconnected.retain(|known| known != client);
             if *what == SessionChange::Disconnected {
@@ -197,7 +203,7 @@ impl Observer {
         }
     }
 
-    fn take_note(&mut self, server: ServerId, note: &ProtocolEvent, made: &mut Move<'_>) {
+    fn take_note(&mut self, server: ServerId, note: &ProtocolEvent, made: &mut ObservedMove<'_>) {
         match note {
             ProtocolEvent::Proposed { zxid } => self.propose(server, *zxid, made),
             ProtocolEvent::Acked { zxid, by, have, .. } => {
@@ -238,7 +244,7 @@ impl Observer {
         Some(self.forwarded.remove(index).1)
     }
 
-    fn propose(&mut self, leader: ServerId, zxid: Zxid, made: &mut Move<'_>) {
+    fn propose(&mut self, leader: ServerId, zxid: Zxid, made: &mut ObservedMove<'_>) {
         // A run of real servers can begin long after their election.
         if !leads(&self.leaders, leader) {
             self.leaders.push((leader, zxid.epoch()));
@@ -261,13 +267,13 @@ impl Observer {
         self.writes.propose(Write { zxid, transaction: Rc::new(transaction), client }, leader, successor, is_awaited);
     }
 
-    fn join(&mut self, server: ServerId, leader: ServerId, made: &Move<'_>) {
+    fn join(&mut self, server: ServerId, leader: ServerId, made: &ObservedMove<'_>) {
         if server != leader && made.server(leader).is_some_and(is_established) {
             self.joiners.push(Joiner { server, leader, by: SyncKind::Diff });
         }
     }
 
-    fn find_strays(&mut self, leader: ServerId, made: &mut Move<'_>) {
+    fn find_strays(&mut self, leader: ServerId, made: &mut ObservedMove<'_>) {
         made.threatens_logs = true;
         // The logs of busy real servers are reported with gaps.
         if made.driver.mirror().is_none()
@@ -278,7 +284,7 @@ impl Observer {
         }
     }
 
-    fn establish(&mut self, leader: ServerId, epoch: Epoch, by: &[ServerId], made: &mut Move<'_>) {
+    fn establish(&mut self, leader: ServerId, epoch: Epoch, by: &[ServerId], made: &mut ObservedMove<'_>) {
         self.leave_role(leader);
         self.leaders.push((leader, epoch));
         self.latest = Some((leader, epoch));
@@ -298,7 +304,7 @@ impl Observer {
         Some(self.leaders.remove(index).1)
     }
 
-    fn look_at_network(&mut self, made: &mut Move<'_>) {
+    fn look_at_network(&mut self, made: &mut ObservedMove<'_>) {
         // Real servers don't report their links, and one that is silent may still run.
         let world = made.driver.world();
         let has_elections =
@@ -333,7 +339,7 @@ impl Observer {
     }
 }
 
-impl Move<'_> {
+impl ObservedMove<'_> {
     fn view(&self) -> &WorldView {
         self.view.get_or_init(|| self.driver.world().view_with(Vec::new(), &mut TransactionCache::default()))
     }

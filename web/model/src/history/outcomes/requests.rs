@@ -18,14 +18,14 @@ pub(super) struct Requests(Vec<OpenRequest>);
 struct OpenRequest {
     client: ClientId,
     request: ClientRequest,
-    stage: Stage,
+    stage: RequestStage,
     sent_at: Option<Instant>,
     /// Reads and refusals are a recipe's routine, so only its writes that reach no leader are news.
     is_of_recipe: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum RequestStage {
     /// Its client has no connection.
     Unsent,
     Sent,
@@ -42,13 +42,19 @@ impl Requests {
         // The simulator has refused a line that is no request.
         if let Ok(request) = command_line::parse(line) {
             let request = ClientRequest::new(line.trim(), request);
-            self.0.push(OpenRequest { client, request, stage: Stage::Unsent, sent_at: None, is_of_recipe: false });
+            self.0.push(OpenRequest {
+                client,
+                request,
+                stage: RequestStage::Unsent,
+                sent_at: None,
+                is_of_recipe: false,
+            });
         }
     }
 
     pub fn send(&mut self, client: ClientId, request: &ClientRequest, at: Instant) {
-        let (stage, sent_at) = (Stage::Sent, Some(at));
-        if let Some(index) = self.find(client, Stage::Unsent, |open| open == request) {
+        let (stage, sent_at) = (RequestStage::Sent, Some(at));
+        if let Some(index) = self.find(client, RequestStage::Unsent, |open| open == request) {
             (self.0[index].stage, self.0[index].sent_at) = (stage, sent_at);
         } else if is_write(request) {
             self.0.push(OpenRequest { client, request: request.clone(), stage, sent_at, is_of_recipe: true });
@@ -64,11 +70,11 @@ impl Requests {
         };
 
         // A client may have repeated a write that it has given up. Then it is the repetition that arrives.
-        if let Some(index) = self.find(client, Stage::Sent, is_cause) {
-            self.0[index].stage = if is_refusal { Stage::Refused } else { Stage::Proposed };
+        if let Some(index) = self.find(client, RequestStage::Sent, is_cause) {
+            self.0[index].stage = if is_refusal { RequestStage::Refused } else { RequestStage::Proposed };
             return None;
         }
-        let abandoned = self.0.remove(self.find(client, Stage::Abandoned, is_cause)?);
+        let abandoned = self.0.remove(self.find(client, RequestStage::Abandoned, is_cause)?);
         abandoned.not_carried_out(Hindrance::Refusal(None)).filter(|_| is_refusal)
     }
 
@@ -79,7 +85,9 @@ impl Requests {
         response: &Arc<ClientResponse>,
     ) -> Option<OutcomeKind> {
         let index = self.0.iter().position(|open| {
-            open.client == client && open.request == *request && !matches!(open.stage, Stage::Unsent | Stage::Abandoned)
+            open.client == client
+                && open.request == *request
+                && !matches!(open.stage, RequestStage::Unsent | RequestStage::Abandoned)
         })?;
         if matches!(response.error(), Some(ZkError::ConnectionLoss | ZkError::SessionExpired)) {
             return self.give_up(index);
@@ -95,7 +103,9 @@ impl Requests {
     /// The session of a client is over, or the client is stopped. It sends nothing more, and gets no answers.
     pub fn end(&mut self, client: ClientId) -> Vec<OutcomeKind> {
         let mut outcomes = Vec::new();
-        while let Some(index) = self.0.iter().position(|open| open.client == client && open.stage != Stage::Abandoned) {
+        while let Some(index) =
+            self.0.iter().position(|open| open.client == client && open.stage != RequestStage::Abandoned)
+        {
             outcomes.extend(self.give_up(index));
         }
         outcomes
@@ -104,37 +114,37 @@ impl Requests {
     fn give_up(&mut self, index: usize) -> Option<OutcomeKind> {
         let open = &mut self.0[index];
         let why = match open.stage {
-            Stage::Sent | Stage::Abandoned if is_write(&open.request) => {
-                open.stage = Stage::Abandoned;
+            RequestStage::Sent | RequestStage::Abandoned if is_write(&open.request) => {
+                open.stage = RequestStage::Abandoned;
                 return None;
             }
-            Stage::Sent | Stage::Abandoned => Some(Hindrance::NoAnswer),
-            Stage::Unsent => Some(Hindrance::NotSent),
-            Stage::Refused => Some(Hindrance::Refusal(None)),
-            Stage::Proposed => None,
+            RequestStage::Sent | RequestStage::Abandoned => Some(Hindrance::NoAnswer),
+            RequestStage::Unsent => Some(Hindrance::NotSent),
+            RequestStage::Refused => Some(Hindrance::Refusal(None)),
+            RequestStage::Proposed => None,
         };
         self.0.remove(index).not_carried_out(why?)
     }
 
     pub fn has_unsent(&self, client: ClientId) -> bool {
-        self.find(client, Stage::Unsent, |_| true).is_some()
+        self.find(client, RequestStage::Unsent, |_| true).is_some()
     }
 
     pub fn has_abandoned(&self) -> bool {
-        self.0.iter().any(|open| open.stage == Stage::Abandoned)
+        self.0.iter().any(|open| open.stage == RequestStage::Abandoned)
     }
 
     pub fn is_abandoned(&self, line: &str) -> bool {
-        self.0.iter().any(|open| open.stage == Stage::Abandoned && *open.request.line == *line)
+        self.0.iter().any(|open| open.stage == RequestStage::Abandoned && *open.request.line == *line)
     }
 
     /// The abandoned writes that no message can bring to a leader any more.
     pub fn take_unheard(&mut self, has_message: impl Fn(ClientId) -> bool) -> Vec<OutcomeKind> {
-        let unheard = self.0.extract_if(.., |open| open.stage == Stage::Abandoned && !has_message(open.client));
+        let unheard = self.0.extract_if(.., |open| open.stage == RequestStage::Abandoned && !has_message(open.client));
         unheard.filter_map(|open| open.not_carried_out(Hindrance::NoLeader)).collect()
     }
 
-    fn find(&self, client: ClientId, stage: Stage, fits: impl Fn(&ClientRequest) -> bool) -> Option<usize> {
+    fn find(&self, client: ClientId, stage: RequestStage, fits: impl Fn(&ClientRequest) -> bool) -> Option<usize> {
         self.0.iter().position(|open| open.client == client && open.stage == stage && fits(&open.request))
     }
 }

@@ -17,7 +17,7 @@ pub(super) struct OpenWrites(Vec<OpenWrite>);
 #[derive(Clone, Debug, PartialEq)]
 struct OpenWrite {
     write: Write,
-    stage: Stage,
+    stage: WriteStage,
     /// This leader of a later epoch is established without it, so it will never be in a leader's history again.
     doomed_by: Option<ServerId>,
     /// The servers whose logs have had it, and those that had it at the last look.
@@ -30,7 +30,7 @@ struct OpenWrite {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum Stage {
+enum WriteStage {
     Proposed {
         leader: ServerId,
         acks: Vec<ServerId>,
@@ -49,7 +49,7 @@ enum Stage {
 impl OpenWrites {
     /// `successor` is the established leader of a later epoch, if there is one already.
     pub fn propose(&mut self, write: Write, leader: ServerId, successor: Option<ServerId>, is_awaited: bool) {
-        let stage = Stage::Proposed { leader, acks: Vec::new(), waits: false };
+        let stage = WriteStage::Proposed { leader, acks: Vec::new(), waits: false };
         self.add(OpenWrite { doomed_by: successor, is_awaited, ..OpenWrite::new(write, stage) });
     }
 
@@ -66,7 +66,7 @@ impl OpenWrites {
     /// A leader counts an ACK. Returns how many have arrived for that write, if it is followed.
     pub fn acknowledge(&mut self, counter: ServerId, zxid: Zxid, by: ServerId) -> Option<usize> {
         let open = self.0.iter_mut().find(|open| open.write.zxid == zxid)?;
-        let Stage::Proposed { leader, acks, .. } = &mut open.stage else { return None };
+        let WriteStage::Proposed { leader, acks, .. } = &mut open.stage else { return None };
         if *leader != counter {
             return None;
         }
@@ -78,7 +78,7 @@ impl OpenWrites {
     /// A leader stops counting the ACKs of a follower whose connection has ended.
     pub fn drop_void_acks(&mut self, view: &WorldView) {
         for open in &mut self.0 {
-            let Stage::Proposed { leader, acks, .. } = &mut open.stage else { continue };
+            let WriteStage::Proposed { leader, acks, .. } = &mut open.stage else { continue };
             let Some(leader) = view.servers.iter().find(|server| server.id == *leader) else { continue };
             if let Some((_, counted)) = leader.outstanding.iter().find(|(zxid, _)| *zxid == open.write.zxid) {
                 acks.clone_from(counted);
@@ -89,12 +89,12 @@ impl OpenWrites {
     /// An established leader commits a write of its own epoch.
     pub fn commit(&mut self, committer: ServerId, zxid: Zxid) -> Option<OutcomeKind> {
         let index = self.0.iter().position(|open| {
-            open.write.zxid == zxid && matches!(open.stage, Stage::Proposed { leader, .. } if leader == committer)
+            open.write.zxid == zxid && matches!(open.stage, WriteStage::Proposed { leader, .. } if leader == committer)
         })?;
 
         let open = &mut self.0[index];
-        let Stage::Proposed { leader, acks, .. } = open.stage.clone() else { return None };
-        open.stage = Stage::Committed { leader };
+        let WriteStage::Proposed { leader, acks, .. } = open.stage.clone() else { return None };
+        open.stage = WriteStage::Committed { leader };
 
         let write = open.write.clone();
         if !open.is_awaited && open.doomed_by.is_none() {
@@ -106,7 +106,7 @@ impl OpenWrites {
     /// A client has the answer to the write with this zxid.
     pub fn answer(&mut self, zxid: Zxid) {
         self.0.retain_mut(|open| {
-            open.is_confirmed |= open.write.zxid == zxid && matches!(open.stage, Stage::Committed { .. });
+            open.is_confirmed |= open.write.zxid == zxid && matches!(open.stage, WriteStage::Committed { .. });
             !open.is_confirmed || open.safely_committed_by().is_none()
         });
     }
@@ -123,7 +123,7 @@ impl OpenWrites {
     pub fn begin_waiting(&mut self, network: &Network, is_leading: impl Fn(ServerId) -> bool) -> Vec<OutcomeKind> {
         let mut outcomes = Vec::new();
         for open in &mut self.0 {
-            let Stage::Proposed { leader, acks, waits } = &mut open.stage else { continue };
+            let WriteStage::Proposed { leader, acks, waits } = &mut open.stage else { continue };
             let Some(reached) = network.minority_around(*leader) else { continue };
             if !*waits && is_leading(*leader) && reached.iter().all(|voter| acks.contains(voter)) {
                 *waits = true;
@@ -140,7 +140,7 @@ impl OpenWrites {
             let is_known = self.0.iter().any(|open| open.write.zxid == cell.zxid);
             if !is_known && cell.zxid.epoch() < leader.epoch && !has_in_history(leader, cell.zxid) {
                 let transaction = Rc::new(Transaction::clone(&cell.transaction));
-                self.add(OpenWrite::new(Write { zxid: cell.zxid, transaction, client: None }, Stage::Found));
+                self.add(OpenWrite::new(Write { zxid: cell.zxid, transaction, client: None }, WriteStage::Found));
             }
         }
     }
@@ -149,7 +149,7 @@ impl OpenWrites {
     pub fn decide(&mut self, leader: &ServerView, epoch: Epoch) -> Vec<OutcomeKind> {
         let mut outcomes = Vec::new();
         self.0.retain_mut(|open| {
-            if open.write.zxid.epoch() >= epoch || open.stage == Stage::Discarded {
+            if open.write.zxid.epoch() >= epoch || open.stage == WriteStage::Discarded {
                 return true;
             }
 
@@ -159,7 +159,7 @@ impl OpenWrites {
             }
 
             // A commit has been told already.
-            if matches!(open.stage, Stage::Proposed { .. }) {
+            if matches!(open.stage, WriteStage::Proposed { .. }) {
                 outcomes.push(OutcomeKind::Survived { write: open.write.clone(), leader: leader.id });
             }
             false
@@ -175,10 +175,10 @@ impl OpenWrites {
 
             // Suppose that a server truncates its log for a leader that then fails before it is established. Another
             // holder can still win the next election. So only a doomed write is discarded.
-            let Some(leader) = open.doomed_by.filter(|_| open.stage != Stage::Discarded) else { continue };
+            let Some(leader) = open.doomed_by.filter(|_| open.stage != WriteStage::Discarded) else { continue };
             // A server may never give up a confirmed write, so that one is lost as soon as it is doomed.
             if open.is_confirmed || open.holders.is_empty() || open.holders.len() < open.past_holders.len() {
-                open.stage = Stage::Discarded;
+                open.stage = WriteStage::Discarded;
                 outcomes.push(OutcomeKind::Discarded {
                     write: open.write.clone(),
                     leader,
@@ -188,13 +188,13 @@ impl OpenWrites {
             }
         }
 
-        self.0.retain(|open| open.stage != Stage::Discarded || !open.holders.is_empty());
+        self.0.retain(|open| open.stage != WriteStage::Discarded || !open.holders.is_empty());
         outcomes
     }
 }
 
 impl OpenWrite {
-    fn new(write: Write, stage: Stage) -> OpenWrite {
+    fn new(write: Write, stage: WriteStage) -> OpenWrite {
         OpenWrite {
             write,
             stage,
@@ -208,7 +208,7 @@ impl OpenWrite {
 
     /// With a broken rule, a leader can commit a write that its successor lacks.
     fn safely_committed_by(&self) -> Option<ServerId> {
-        let Stage::Committed { leader } = self.stage else { return None };
+        let WriteStage::Committed { leader } = self.stage else { return None };
         self.doomed_by.is_none().then_some(leader)
     }
 
@@ -216,7 +216,7 @@ impl OpenWrite {
         self.holders.clear();
         for server in &view.servers {
             let Some(cell) = server.log.iter().rfind(|cell| cell.zxid == self.write.zxid) else { continue };
-            self.is_confirmed |= cell.committed && self.stage == Stage::Found;
+            self.is_confirmed |= cell.committed && self.stage == WriteStage::Found;
             self.holders.push(server.id);
 
             if let Err(index) = self.past_holders.binary_search(&server.id) {

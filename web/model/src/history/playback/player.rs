@@ -40,7 +40,7 @@ const NOTABLE_SKIP: SimTime = SimTime::from_millis(400.0);
 
 /// Play, pause, speed and the position of the playhead.
 pub struct Player {
-    activity: Activity,
+    activity: PlayerState,
     speed: i8,
     detail: HeadlineDetail,
     playhead: Playhead,
@@ -52,7 +52,7 @@ pub struct Player {
     skipped: SimTime,
 }
 
-enum Activity {
+enum PlayerState {
     Paused,
     Playing,
     /// It plays what is left of a press of Step.
@@ -93,7 +93,7 @@ impl Player {
     /// A player at the beginning of a run.
     pub fn new(playing: bool) -> Player {
         Player {
-            activity: if playing { Activity::Playing } else { Activity::Paused },
+            activity: if playing { PlayerState::Playing } else { PlayerState::Paused },
             speed: 0,
             detail: HeadlineDetail::default(),
             playhead: Playhead::default(),
@@ -105,7 +105,7 @@ impl Player {
     }
 
     pub fn is_playing(&self) -> bool {
-        !matches!(self.activity, Activity::Paused)
+        !matches!(self.activity, PlayerState::Paused)
     }
 
     /// Speed as a power of two.
@@ -125,13 +125,13 @@ impl Player {
 
     pub fn set_playing(&mut self, playing: bool) {
         self.end_step();
-        self.activity = if playing { Activity::Playing } else { Activity::Paused };
+        self.activity = if playing { PlayerState::Playing } else { PlayerState::Paused };
         self.skipped = SimTime::ZERO;
     }
 
     /// Whether all of a passage has happened, and its last event is still shown.
     pub fn is_ending(&self) -> bool {
-        matches!(self.activity, Activity::Ending { .. })
+        matches!(self.activity, PlayerState::Ending { .. })
     }
 
     /// What the headline says.
@@ -183,7 +183,7 @@ impl Player {
     pub fn disturbed(&mut self, timeline: &Timeline, hold_seconds: f64) {
         self.hold_seconds = hold_seconds;
         if self.is_ending() {
-            self.activity = Activity::Playing;
+            self.activity = PlayerState::Playing;
         }
 
         // A command takes effect at the time of the last move. Suppose that the playhead has gone far into the quiet time
@@ -256,11 +256,11 @@ impl Player {
         self.set_playing(true);
         self.playhead.running = None;
         self.headline.subject = if plan.is_last { HeadlineSubject::Situation } else { HeadlineSubject::Wave };
-        self.activity = Activity::Stepping(plan);
+        self.activity = PlayerState::Stepping(plan);
     }
 
     pub fn is_stepping(&self) -> bool {
-        matches!(self.activity, Activity::Stepping(_))
+        matches!(self.activity, PlayerState::Stepping(_))
     }
 
     /// Goes to the end of the press at once.
@@ -270,7 +270,7 @@ impl Player {
 
     fn end_step(&mut self) {
         if self.is_stepping() {
-            self.activity = Activity::Paused;
+            self.activity = PlayerState::Paused;
             self.playhead.running = None;
         }
     }
@@ -289,12 +289,12 @@ impl Player {
 
         let seconds = frame_seconds.min(MAX_FRAME_SECONDS) * 2f64.powi(i32::from(self.speed));
         match self.activity {
-            Activity::Paused => PlayedFrame::default(),
-            Activity::Stepping(_) => self.play_step(timeline, seconds, limit.saturating_mul(LOOK_AHEAD)),
-            Activity::Ending { seconds_left } => {
+            PlayerState::Paused => PlayedFrame::default(),
+            PlayerState::Stepping(_) => self.play_step(timeline, seconds, limit.saturating_mul(LOOK_AHEAD)),
+            PlayerState::Ending { seconds_left } => {
                 PlayedFrame { has_paused: self.pause_in(seconds_left - seconds), ..PlayedFrame::default() }
             }
-            Activity::Playing => {
+            PlayerState::Playing => {
                 let before = (self.headline.subject, self.countdown_share());
                 let frame = self.play(timeline, texts, seconds, limit);
                 PlayedFrame { is_retold: (self.headline.subject, self.countdown_share()) != before, ..frame }
@@ -304,7 +304,7 @@ impl Player {
 
     /// Returns whether that is now.
     fn pause_in(&mut self, seconds: f64) -> bool {
-        self.activity = Activity::Ending { seconds_left: seconds };
+        self.activity = PlayerState::Ending { seconds_left: seconds };
         if seconds <= 0.0 {
             self.set_playing(false);
         }
@@ -314,7 +314,7 @@ impl Player {
     fn play_step(&mut self, timeline: &mut Timeline, mut seconds: f64, limit: usize) -> PlayedFrame {
         let mut frame = PlayedFrame::default();
         while frame.moves < limit
-            && let Activity::Stepping(plan) = &mut self.activity
+            && let PlayerState::Stepping(plan) = &mut self.activity
         {
             if self.playhead.running.is_none() {
                 self.playhead.running =

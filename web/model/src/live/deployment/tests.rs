@@ -1,6 +1,6 @@
 use super::*;
-use crate::explore::designer::edit::{Edit, Piece};
-use crate::explore::designer::field::Field;
+use crate::explore::designer::edit::{DeploymentEdit, SitePiece};
+use crate::explore::designer::field::DeploymentField;
 use zebu_core::effect::Effects;
 use zebu_core::id::{SessionId, Zxid};
 use zebu_core::server::{Recovered, Server, Unshared};
@@ -126,8 +126,8 @@ fn clients_begin_at_their_real_servers_and_move_with_them() {
     let counts = Vec::from_iter(deployment.servers.iter().map(|server| deployment.clients_at(server)));
     assert_eq!(counts, [Some(5), Some(4), Some(0)]);
 
-    let two_sites = Edit::AddSite.applied_to(&deployment).unwrap();
-    let moved = Edit::Move(Piece::Server(0), 1).applied_to(&two_sites).unwrap();
+    let two_sites = DeploymentEdit::AddSite.applied_to(&deployment).unwrap();
+    let moved = DeploymentEdit::Move(SitePiece::Server(0), 1).applied_to(&two_sites).unwrap();
     assert_eq!((moved.sites[0].clients, moved.sites[1].clients), (4, 5));
 }
 
@@ -141,26 +141,26 @@ fn each_value_that_nobody_told_is_marked_until_the_user_changes_it() {
     let deployment = of(&mirror).unwrap();
 
     let changes = [
-        (Field::Clients(0), "7"),
-        (Field::Session, "7000"),
-        (Field::Writes, "7"),
-        (Field::Reads, "7"),
-        (Field::LocalRoundTrip, "7"),
-        (Field::Sync, "7"),
-        (Field::Groups, "by-site"),
-        (Field::TickTime, "700"),
-        (Field::InitLimit, "7"),
-        (Field::SyncLimit, "7"),
-        (Field::MinSession, "7000"),
-        (Field::MaxSession, "7000"),
-        (Field::DataSize, "7"),
-        (Field::Bandwidth, "7"),
-        (Field::ReadOnly, "on"),
+        (DeploymentField::Clients(0), "7"),
+        (DeploymentField::Session, "7000"),
+        (DeploymentField::Writes, "7"),
+        (DeploymentField::Reads, "7"),
+        (DeploymentField::LocalRoundTrip, "7"),
+        (DeploymentField::Sync, "7"),
+        (DeploymentField::Groups, "by-site"),
+        (DeploymentField::TickTime, "700"),
+        (DeploymentField::InitLimit, "7"),
+        (DeploymentField::SyncLimit, "7"),
+        (DeploymentField::MinSession, "7000"),
+        (DeploymentField::MaxSession, "7000"),
+        (DeploymentField::DataSize, "7"),
+        (DeploymentField::Bandwidth, "7"),
+        (DeploymentField::ReadOnly, "on"),
     ];
-    let mut changed = Edit::AddSite.applied_to(&deployment).unwrap();
+    let mut changed = DeploymentEdit::AddSite.applied_to(&deployment).unwrap();
     for (field, text) in changes {
         assert!(field.is_assumed(&changed), "{text}");
-        changed = Edit::Set(field, text.into()).applied_to(&changed).unwrap();
+        changed = DeploymentEdit::Set(field, text.into()).applied_to(&changed).unwrap();
         assert!(!field.is_assumed(&changed), "{text}");
     }
     assert_eq!(changed.assumed, [Assumed::ElectionTimeouts]);
@@ -169,8 +169,11 @@ fn each_value_that_nobody_told_is_marked_until_the_user_changes_it() {
 #[test]
 fn the_deployment_of_a_what_if_marks_its_added_clients() {
     let moment = NINE_CLIENTS.mirror().moment().unwrap();
-    let is_assumed = |field: Field| field.is_assumed(moment.deployment());
-    assert_eq!([Field::Clients(0), Field::Session, Field::TickTime].map(is_assumed), [true, true, false]);
+    let is_assumed = |field: DeploymentField| field.is_assumed(moment.deployment());
+    assert_eq!(
+        [DeploymentField::Clients(0), DeploymentField::Session, DeploymentField::TickTime].map(is_assumed),
+        [true, true, false]
+    );
 }
 
 #[test]

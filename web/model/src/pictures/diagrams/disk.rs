@@ -21,7 +21,7 @@ const FILE_WIDTH: f64 = 8.6;
 /// The most records of a log that get a mark of their own.
 const MAX_MARKS: usize = 24;
 
-struct File {
+struct DiskFile {
     /// The zxid in its name.
     zxid: Zxid,
     name: String,
@@ -34,7 +34,7 @@ struct File {
     reserved: Option<u64>,
 }
 
-impl File {
+impl DiskFile {
     /// The reserved space takes a place of its own.
     fn places(&self) -> usize {
         1 + usize::from(self.reserved.is_some())
@@ -43,7 +43,8 @@ impl File {
 
 pub fn draw(scene: &Scene<'_>) -> Group {
     let servers = &scene.view.servers;
-    let wanted = servers.iter().map(|server| files(scene, server).iter().map(File::places).sum()).fold(2, usize::max);
+    let wanted =
+        servers.iter().map(|server| files(scene, server).iter().map(DiskFile::places).sum()).fold(2, usize::max);
     let width = roster::NAME_WIDTH + 2.0 + FILE_WIDTH * (wanted.min(4) + 1) as f64;
     let mut sheet = Sheet::new(scene, width, 1.5 + 5.4 * servers.len() as f64);
     let mut root = sheet::root(View::Disk);
@@ -63,10 +64,10 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     root
 }
 
-fn files(scene: &Scene<'_>, server: &ServerView) -> Vec<File> {
+fn files(scene: &Scene<'_>, server: &ServerView) -> Vec<DiskFile> {
     let (texts, disk) = (scene.texts, &server.details.disk);
     let (read, refused) = recent_start(scene, server);
-    let snapshot = |zxid: Zxid, state, read| File {
+    let snapshot = |zxid: Zxid, state, read| DiskFile {
         zxid,
         name: names::snapshot(zxid, Compression::None),
         state,
@@ -81,7 +82,7 @@ fn files(scene: &Scene<'_>, server: &ServerView) -> Vec<File> {
     let mut files = Vec::new();
     for (index, &(first, last, records)) in disk.logs.iter().enumerate() {
         let replayed = read.filter(|read| read.replayed > 0 && (first..=last).contains(&read.last));
-        files.push(File {
+        files.push(DiskFile {
             zxid: first,
             name: names::log(first),
             state: EntryState::Committed,
@@ -119,13 +120,13 @@ fn recent_start(scene: &Scene<'_>, wanted: &ServerView) -> (Option<ReadView>, Op
 }
 
 /// Adds the newest files that have room, and counts the others.
-fn add_files(sheet: &Sheet<'_>, row: &mut Group, files: &[File], mut shelf: Area, places: usize, is_crowded: bool) {
+fn add_files(sheet: &Sheet<'_>, row: &mut Group, files: &[DiskFile], mut shelf: Area, places: usize, is_crowded: bool) {
     let texts = sheet.scene.texts;
     if files.is_empty() {
         return sheet.write(row, shelf, sheet.small, Anchor::Start, ("soft-text", &texts.t(Key::FilesNone)));
     }
 
-    let fits = |from: &usize| files.iter().skip(*from).map(File::places).sum::<usize>() <= places;
+    let fits = |from: &usize| files.iter().skip(*from).map(DiskFile::places).sum::<usize>() <= places;
     let older = (0..files.len()).find(fits).unwrap_or(0);
     if older > 0 {
         let mut count = Group::new("older", "").label(texts.fill(Key::FilesOlder, &[("n", &older)]));
@@ -148,7 +149,7 @@ fn add_files(sheet: &Sheet<'_>, row: &mut Group, files: &[File], mut shelf: Area
     }
 }
 
-impl File {
+impl DiskFile {
     /// Its name above its contents, and below them what the last start did. A low row has only the contents.
     fn draw(&self, sheet: &Sheet<'_>, area: Area) -> Group {
         let (texts, size, line) = (sheet.scene.texts, sheet.size, sheet.small * 1.4);

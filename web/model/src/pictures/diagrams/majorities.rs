@@ -3,7 +3,7 @@
 
 use super::quorums::{self, Quorum, QuorumResult};
 use super::roster::{self, Member};
-use super::sheet::{self, Sheet, Tally};
+use super::sheet::{self, Sheet, SheetTally};
 use crate::action::View;
 use crate::drawing::Group;
 use crate::geometry::Area;
@@ -84,7 +84,7 @@ impl FramedServers {
         let width = servers.width().max(sheet.size * 20.0).min(title.width());
         let left = (servers.middle().x - width / 2.0).min(title.right - width).max(title.left);
         let voters = self.members.len();
-        let tally = self.acknowledged.as_ref().map(|(answered, need)| Tally { answered, need: *need, voters });
+        let tally = self.acknowledged.as_ref().map(|(answered, need)| SheetTally { answered, need: *need, voters });
         group.add(sheet.verdict("title", sheet::span(title, left, width), tally, ("epoch-text", &self.title)));
         group
     }

@@ -2,7 +2,7 @@
 
 use super::events;
 use super::roster::{self, Rows};
-use super::sheet::{self, Sheet, Tally};
+use super::sheet::{self, Sheet, SheetTally};
 use crate::action::View;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point};
@@ -20,7 +20,7 @@ use zebu_core::sim::view::{DisplayState, ServerView};
 
 /// The state of a server in one phase of a transaction.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mark {
+enum PhaseMark {
     Asked,
     WaitsForLock,
     Yes,
@@ -32,19 +32,19 @@ enum Mark {
     Abort,
 }
 
-impl Mark {
+impl PhaseMark {
     /// Its text, shape and style class.
     fn look(self) -> (Key, EntryState, &'static str) {
         match self {
-            Mark::Asked => (Key::CommitAsked, EntryState::Step, "e0"),
-            Mark::WaitsForLock => (Key::CommitWaits, EntryState::Proposed, "diagram-alarm"),
-            Mark::Yes => (Key::CommitYes, EntryState::Step, "diagram-good"),
-            Mark::No => (Key::CommitNo, EntryState::Step, "diagram-alarm"),
-            Mark::PreCommit => (Key::CommitPreCommit, EntryState::Step, "diagram-good"),
-            Mark::Undecided => (Key::CommitUndecided, EntryState::Proposed, "e0"),
-            Mark::Blocked => (Key::ProtocolStageBlocked, EntryState::Proposed, "diagram-alarm"),
-            Mark::Commit => (Key::CommitCommit, EntryState::Committed, "diagram-good"),
-            Mark::Abort => (Key::CommitAbort, EntryState::Committed, "diagram-alarm"),
+            PhaseMark::Asked => (Key::CommitAsked, EntryState::Step, "e0"),
+            PhaseMark::WaitsForLock => (Key::CommitWaits, EntryState::Proposed, "diagram-alarm"),
+            PhaseMark::Yes => (Key::CommitYes, EntryState::Step, "diagram-good"),
+            PhaseMark::No => (Key::CommitNo, EntryState::Step, "diagram-alarm"),
+            PhaseMark::PreCommit => (Key::CommitPreCommit, EntryState::Step, "diagram-good"),
+            PhaseMark::Undecided => (Key::CommitUndecided, EntryState::Proposed, "e0"),
+            PhaseMark::Blocked => (Key::ProtocolStageBlocked, EntryState::Proposed, "diagram-alarm"),
+            PhaseMark::Commit => (Key::CommitCommit, EntryState::Committed, "diagram-good"),
+            PhaseMark::Abort => (Key::CommitAbort, EntryState::Committed, "diagram-alarm"),
         }
     }
 
@@ -57,9 +57,9 @@ impl Mark {
 /// How far one server has come in a transaction.
 #[derive(Default)]
 struct Milestones {
-    vote: Option<Mark>,
-    pre_commit: Option<Mark>,
-    decision: Option<Mark>,
+    vote: Option<PhaseMark>,
+    pre_commit: Option<PhaseMark>,
+    decision: Option<PhaseMark>,
     /// Who told it the decision in the coordinator's place. That is the server itself if it took over.
     source: Option<ServerId>,
 }
@@ -134,26 +134,26 @@ impl Transaction<'_> {
 
         for (_, step) in self.steps.iter().filter(|(at, _)| *at == server.id) {
             match step.kind {
-                StepKind::Begins => progress.vote = Some(Mark::Asked),
+                StepKind::Begins => progress.vote = Some(PhaseMark::Asked),
                 StepKind::WaitsForLock if server.figures.waiting.contains(&self.id) => {
-                    progress.vote = Some(Mark::WaitsForLock)
+                    progress.vote = Some(PhaseMark::WaitsForLock)
                 }
-                StepKind::VotesYes => progress.vote = Some(Mark::Yes),
-                StepKind::VotesNo => (progress.vote, progress.decision) = (Some(Mark::No), Some(Mark::Abort)),
-                StepKind::PreCommits | StepKind::HasPreCommitted => progress.pre_commit = Some(Mark::PreCommit),
+                StepKind::VotesYes => progress.vote = Some(PhaseMark::Yes),
+                StepKind::VotesNo => (progress.vote, progress.decision) = (Some(PhaseMark::No), Some(PhaseMark::Abort)),
+                StepKind::PreCommits | StepKind::HasPreCommitted => progress.pre_commit = Some(PhaseMark::PreCommit),
                 StepKind::IsBlocked => {
-                    progress.decision = (server.state != DisplayState::Down).then_some(Mark::Blocked)
+                    progress.decision = (server.state != DisplayState::Down).then_some(PhaseMark::Blocked)
                 }
                 StepKind::DecidesCommit | StepKind::SomePreCommitted | StepKind::Commits => {
-                    progress.decision = Some(Mark::Commit)
+                    progress.decision = Some(PhaseMark::Commit)
                 }
                 StepKind::DecidesAbort | StepKind::NonePreCommitted | StepKind::Aborts => {
-                    progress.decision = Some(Mark::Abort)
+                    progress.decision = Some(PhaseMark::Abort)
                 }
                 StepKind::TakesOver => progress.source = Some(server.id),
                 StepKind::Finishes => {
                     let commits = step.value == StepValue::Decision { commits: true };
-                    progress.decision = Some(if commits { Mark::Commit } else { Mark::Abort });
+                    progress.decision = Some(if commits { PhaseMark::Commit } else { PhaseMark::Abort });
                     progress.source = step.by.first().copied();
                 }
                 _ => {}
@@ -163,9 +163,9 @@ impl Transaction<'_> {
         let is_current = server.figures.transaction == Some(self.id);
         let stage = if is_current { server.protocol.as_ref().map(|state| state.stage) } else { None };
         progress.decision = progress.decision.or(match (stage, progress.vote) {
-            (Some(Stage::Blocked), _) => Some(Mark::Blocked),
-            (Some(Stage::Aborted), _) => Some(Mark::Abort),
-            (_, Some(Mark::Asked | Mark::Yes)) => Some(Mark::Undecided),
+            (Some(Stage::Blocked), _) => Some(PhaseMark::Blocked),
+            (Some(Stage::Aborted), _) => Some(PhaseMark::Abort),
+            (_, Some(PhaseMark::Asked | PhaseMark::Yes)) => Some(PhaseMark::Undecided),
             _ => None,
         });
         progress
@@ -176,7 +176,7 @@ impl Transaction<'_> {
         let Milestones { vote, pre_commit, decision, source } = self.progress(server);
         let (texts, gap) = (sheet.scene.texts, sheet.size * 0.7);
         let marks = if !sheet.fits(&texts.t(Key::CommitPreCommit), area.width() / phases as f64 - gap * 1.3) {
-            vec![decision.filter(|mark| *mark != Mark::Undecided).or(pre_commit).or(vote)]
+            vec![decision.filter(|mark| *mark != PhaseMark::Undecided).or(pre_commit).or(vote)]
         } else if phases == 3 {
             vec![vote, pre_commit, decision]
         } else {
@@ -209,16 +209,16 @@ impl Transaction<'_> {
         track
     }
 
-    fn has(&self, scene: &Scene<'_>, decision: Mark) -> bool {
+    fn has(&self, scene: &Scene<'_>, decision: PhaseMark) -> bool {
         scene.view.servers.iter().any(|server| self.progress(server).decision == Some(decision))
     }
 
     /// The key of the sentence about what is wrong with it.
     fn trouble(&self, scene: &Scene<'_>) -> Option<Key> {
-        if self.has(scene, Mark::Commit) && self.has(scene, Mark::Abort) {
+        if self.has(scene, PhaseMark::Commit) && self.has(scene, PhaseMark::Abort) {
             return Some(Key::CommitSplit);
         }
-        self.has(scene, Mark::Blocked).then_some(Key::CommitBlocked)
+        self.has(scene, PhaseMark::Blocked).then_some(Key::CommitBlocked)
     }
 
     fn verdict(&self, sheet: &Sheet<'_>, area: Area) -> Group {
@@ -231,7 +231,7 @@ impl Transaction<'_> {
             self.steps.iter().filter(|(_, step)| step.kind == StepKind::VotesYes).map(|(id, _)| *id).collect();
         let sentence =
             texts.fill(Key::CommitVotes, &[("id", &self.id), ("have", &yes.len()), ("need", &self.participants)]);
-        let tally = Tally { answered: &yes, need: self.participants, voters: self.participants };
+        let tally = SheetTally { answered: &yes, need: self.participants, voters: self.participants };
         sheet.verdict("verdict", area, Some(tally), ("bold-text", &sentence))
     }
 }

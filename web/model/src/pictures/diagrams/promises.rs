@@ -2,7 +2,7 @@
 
 use super::events;
 use super::roster::{self, Rows};
-use super::sheet::{self, Sheet, Tally};
+use super::sheet::{self, Sheet, SheetTally};
 use crate::action::View;
 use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group};
@@ -158,5 +158,5 @@ fn verdict(sheet: &Sheet<'_>, area: Area) -> Group {
     let value = best.map_or_default(|cell| messages::transaction(texts, &cell.transaction));
     let voters = roster::voters(view);
     let sentence = texts.fill(key, &[("value", &value), ("have", &answered.len()), ("n", &voters)]);
-    sheet.verdict("verdict", area, Some(Tally { answered: &answered, need, voters }), (class, &sentence))
+    sheet.verdict("verdict", area, Some(SheetTally { answered: &answered, need, voters }), (class, &sentence))
 }

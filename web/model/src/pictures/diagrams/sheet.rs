@@ -25,7 +25,7 @@ pub struct Sheet<'a> {
 pub type Styled<'a> = (&'static str, &'a str);
 
 /// Who has answered, and how many must.
-pub struct Tally<'a> {
+pub struct SheetTally<'a> {
     pub answered: &'a [ServerId],
     pub need: usize,
     pub voters: usize,
@@ -112,16 +112,22 @@ impl<'a> Sheet<'a> {
     }
 
     /// What a diagram comes to, in the middle of an area: a meter, if there is room for it, and a sentence.
-    pub fn verdict(&self, key: &str, area: Area, tally: Option<Tally<'_>>, (class, sentence): Styled<'_>) -> Group {
+    pub fn verdict(
+        &self,
+        key: &str,
+        area: Area,
+        tally: Option<SheetTally<'_>>,
+        (class, sentence): Styled<'_>,
+    ) -> Group {
         let mut verdict = Group::new(key, "diagram-verdict");
-        let width_of = |tally: &Tally<'_>| parts::meter_width(tally.voters, self.small) + self.size * 0.6;
+        let width_of = |tally: &SheetTally<'_>| parts::meter_width(tally.voters, self.small) + self.size * 0.6;
         let tally = tally.filter(|_| !self.scene.texts.is_weighted);
         let tally = tally.filter(|tally| self.fits(sentence, (area.width() - width_of(tally)) * 1.7));
         let meter_width = tally.as_ref().map_or(0.0, width_of);
         let room = (text::width(sentence, self.size) + 1.0).min(area.width() - meter_width);
         let left = area.middle().x - (meter_width + room) / 2.0;
 
-        if let Some(Tally { answered, need, voters }) = tally {
+        if let Some(SheetTally { answered, need, voters }) = tally {
             let names: Vec<String> = answered.iter().map(ServerId::to_string).collect();
             verdict.add(parts::meter("meter", &names, need, voters, self.small).at(point(left, area.middle().y)));
         }

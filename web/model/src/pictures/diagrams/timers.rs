@@ -22,16 +22,16 @@ const MAX_ROWS: usize = 9;
 
 /// A timer. Its times are microseconds.
 #[derive(Clone, Copy)]
-struct Countdown {
+struct TimerCountdown {
     /// The key of the text that says what it is for.
     purpose: Key,
     left: u64,
     whole: Option<u64>,
 }
 
-impl Countdown {
-    fn new(scene: &Scene<'_>, purpose: Key, ends: Instant, whole: Option<u64>) -> Countdown {
-        Countdown { purpose, left: ends.0.saturating_sub(scene.view.at.0), whole }
+impl TimerCountdown {
+    fn new(scene: &Scene<'_>, purpose: Key, ends: Instant, whole: Option<u64>) -> TimerCountdown {
+        TimerCountdown { purpose, left: ends.0.saturating_sub(scene.view.at.0), whole }
     }
 
     fn length(self) -> u64 {
@@ -50,7 +50,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let mut clients = clients(scene);
     let hidden = clients.split_off(clients.len().min(MAX_ROWS.saturating_sub(servers.len()).max(1))).len();
 
-    let Some(longest) = servers.iter().filter_map(timer_of).map(Countdown::length).max() else {
+    let Some(longest) = servers.iter().filter_map(timer_of).map(TimerCountdown::length).max() else {
         return roster::empty(scene, View::Timers, &texts.t(Key::TimersNone));
     };
     // A long session that is in no danger goes beyond the scale. It would make the other bars too short.
@@ -69,7 +69,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     }
     let header = sheet.take_top(1.5);
     let rows = Rows::new(&sheet, count);
-    let scale = Scale::new(&sheet, rows.body, longest);
+    let scale = TimerScale::new(&sheet, rows.body, longest);
     root.add(scale.axis(header));
 
     rows.draw(&sheet, &mut root, &|row, server| {
@@ -83,7 +83,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     root
 }
 
-fn zookeeper_timer(scene: &Scene<'_>, server: &ServerView) -> Option<Countdown> {
+fn zookeeper_timer(scene: &Scene<'_>, server: &ServerView) -> Option<TimerCountdown> {
     let timer = server.details.timers.first()?;
     let purpose = match timer.what {
         TimerKind::Votes => Key::TimersResend,
@@ -94,16 +94,16 @@ fn zookeeper_timer(scene: &Scene<'_>, server: &ServerView) -> Option<Countdown> 
         TimerKind::QuorumSilent => Key::TimersQuorum,
         TimerKind::Redial => Key::TimersReconnect,
     };
-    Some(Countdown::new(scene, purpose, timer.at, u64::try_from(timer.whole.as_micros()).ok()))
+    Some(TimerCountdown::new(scene, purpose, timer.at, u64::try_from(timer.whole.as_micros()).ok()))
 }
 
 /// The view of a compared protocol leaves out most timers, but they are among the upcoming events.
-fn compared_timer(scene: &Scene<'_>, server: &ServerView, upcoming: &[Upcoming]) -> Option<Countdown> {
+fn compared_timer(scene: &Scene<'_>, server: &ServerView, upcoming: &[Upcoming]) -> Option<TimerCountdown> {
     let timers = upcoming.iter().filter(|next| next.message.is_none()).map(|next| &next.event);
     let mut own = timers.filter(|event| event.place == Place::Server(server.id) && server.state != DisplayState::Down);
     let Some(timeout) = server.figures.election_timeout else {
         let next = own.next()?;
-        return Some(Countdown::new(
+        return Some(TimerCountdown::new(
             scene,
             if next.quiet { Key::TimersHeartbeat } else { Key::TimersTimeout },
             next.at,
@@ -112,13 +112,13 @@ fn compared_timer(scene: &Scene<'_>, server: &ServerView, upcoming: &[Upcoming])
     };
 
     let whole = u64::try_from(timeout.as_micros()).ok();
-    Some(Countdown::new(scene, Key::TimersElection, server.figures.election_at?.max(scene.view.at), whole))
+    Some(TimerCountdown::new(scene, Key::TimersElection, server.figures.election_at?.max(scene.view.at), whole))
 }
 
-fn session_timer(scene: &Scene<'_>, client: &ClientView) -> Option<Countdown> {
+fn session_timer(scene: &Scene<'_>, client: &ClientView) -> Option<TimerCountdown> {
     let session = roster::leader(scene.view)?.sessions.iter().find(|session| Some(session.id) == client.session)?;
     let whole = u64::try_from(session.timeout_ms).ok().map(|ms| ms * 1000);
-    Some(Countdown::new(scene, Key::TimersSession, session.expires?, whole))
+    Some(TimerCountdown::new(scene, Key::TimersSession, session.expires?, whole))
 }
 
 /// The clients whose session runs or has just expired. Those in danger come first.
@@ -157,7 +157,7 @@ fn timed_out(scene: &Scene<'_>, wanted: &ServerView) -> usize {
     timeouts.count()
 }
 
-fn session_row(scale: &Scale<'_>, rows: &Rows, client: &ClientView) -> Group {
+fn session_row(scale: &TimerScale<'_>, rows: &Rows, client: &ClientView) -> Group {
     let (sheet, scene) = (scale.sheet, scale.sheet.scene);
     let [whole, face, words] = rows.name_areas(sheet.size);
     let label = scene.texts.fill(Key::PlaceClient, &[("id", &client.id)]);
@@ -182,7 +182,7 @@ fn session_row(scale: &Scale<'_>, rows: &Rows, client: &ClientView) -> Group {
 }
 
 /// Where the parts of a row stand, and how much time the longest bar stands for.
-struct Scale<'a> {
+struct TimerScale<'a> {
     sheet: &'a Sheet<'a>,
     purpose: Option<Area>,
     bar: Area,
@@ -192,8 +192,8 @@ struct Scale<'a> {
     end: u64,
 }
 
-impl<'a> Scale<'a> {
-    fn new(sheet: &'a Sheet<'a>, body: Area, longest: u64) -> Scale<'a> {
+impl<'a> TimerScale<'a> {
+    fn new(sheet: &'a Sheet<'a>, body: Area, longest: u64) -> TimerScale<'a> {
         let size = sheet.size;
         let value = Area { left: body.right - size * 5.0, ..body };
         let rest = Area { right: value.left - sheet.small * 1.9, ..body };
@@ -210,7 +210,7 @@ impl<'a> Scale<'a> {
         let marks = (bar.width() / (sheet.small * 5.5)).max(1.0) as u64;
         let mut steps = (3..12).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
         let step = steps.find(|step| step * marks >= longest).unwrap_or(longest);
-        Scale { sheet, purpose, bar, value, step, end: longest.div_ceil(step).max(1) * step }
+        TimerScale { sheet, purpose, bar, value, step, end: longest.div_ceil(step).max(1) * step }
     }
 
     fn x(&self, time: u64) -> f64 {
@@ -232,7 +232,7 @@ impl<'a> Scale<'a> {
         axis
     }
 
-    fn bar(&self, timer: Countdown, timeouts: usize) -> Group {
+    fn bar(&self, timer: TimerCountdown, timeouts: usize) -> Group {
         let (sheet, texts) = (self.sheet, self.sheet.scene.texts);
         let mut purpose = texts.t(timer.purpose);
         if timeouts > 0 {

@@ -1,6 +1,6 @@
 //! An election: the best vote against another one, field by field, and who supports it.
 
-use super::sheet::{self, Sheet, Tally};
+use super::sheet::{self, Sheet, SheetTally};
 use super::{events, roster};
 use crate::action::View;
 use crate::drawing::{Anchor, Group, text};
@@ -50,7 +50,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let (have, need, voters) = (election.supporters.len(), roster::quorum(scene.view), roster::voters(scene.view));
     let sentence =
         scene.texts.fill(election.outcome, &[("id", &election.best.leader), ("have", &have), ("need", &need)]);
-    let tally = Tally { answered: &election.supporters, need, voters: voters.max(have) };
+    let tally = SheetTally { answered: &election.supporters, need, voters: voters.max(have) };
     let area = sheet.take_bottom(3.0);
     root.add(sheet.verdict(
         "verdict",

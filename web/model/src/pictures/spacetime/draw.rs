@@ -5,7 +5,7 @@ use crate::action::view_options::{Pick, ViewAction};
 use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Drawing, Group, point};
 use crate::geometry::{Area, Point};
-use crate::history::messages::Side;
+use crate::history::messages::Causality;
 use crate::texts::captions::caption;
 use crate::texts::next_event::place as place_name;
 use crate::texts::{Key, Texts};
@@ -117,8 +117,8 @@ impl Diagram {
     }
 }
 
-fn side_class(side: Option<Side>) -> &'static str {
-    side.map_or("", Side::class)
+fn side_class(side: Option<Causality>) -> &'static str {
+    side.map_or("", Causality::class)
 }
 
 /// Picks an event, or lets it go if it is picked already.

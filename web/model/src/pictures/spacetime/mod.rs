@@ -7,7 +7,7 @@ use crate::action::view_options::Pick;
 use crate::geometry::{Point, crosses};
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
-use crate::history::messages::{End, Flow, Light, SentMessage, Side, place_of};
+use crate::history::messages::{Causality, End, Flow, Light, SentMessage, place_of};
 use crate::pictures::colours::epoch_class;
 use crate::texts::Texts;
 use std::rc::Rc;
@@ -38,7 +38,7 @@ const LONG_WAIT: u64 = 100_000;
 
 /// A long time between two listed events.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Wait {
+pub struct LongPause {
     pub left: f64,
     pub right: f64,
     pub micros: u64,
@@ -80,7 +80,7 @@ pub struct MessageEdge {
     pub tag: Option<(f64, f64)>,
     pub colour: &'static str,
     /// Cause or effect of what is picked.
-    pub lit: Option<Side>,
+    pub lit: Option<Causality>,
     /// What is picked by pressing it: its arrival, or its sending while it has none.
     pub pick: Pick,
 }
@@ -95,7 +95,7 @@ pub struct Dot {
     pub what: Rc<TraceEvent>,
     pub highlight: bool,
     /// Cause or effect of what is picked.
-    pub lit: Option<Side>,
+    pub lit: Option<Causality>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -116,7 +116,7 @@ pub struct Diagram {
     /// The time scale: places with their times, newest first.
     pub ticks: Vec<(f64, Instant)>,
     /// Long waits, newest first.
-    pub waits: Vec<Wait>,
+    pub waits: Vec<LongPause>,
     /// Where this moment is.
     pub now: f64,
     /// Causes and effects of what is picked, over all that was drawn.
@@ -228,10 +228,10 @@ impl Diagram {
         }
         let dots: Vec<Dot> = dots.into_values().collect();
         place_tags(&mut lines, &dots, &lanes, text);
-        let count = |side: Side| {
+        let count = |side: Causality| {
             lines.iter().filter(|l| l.lit == Some(side)).count() + dots.iter().filter(|d| d.lit == Some(side)).count()
         };
-        let counted = (count(Side::Cause), count(Side::Effect));
+        let counted = (count(Causality::Cause), count(Causality::Effect));
         let width = x(now) + text * 7.0;
         let height = top + gap * lanes.len() as f64;
 
@@ -250,15 +250,15 @@ impl Diagram {
 }
 
 /// The ticks that have room and the long waits, from places with known times, newest first.
-fn time_scale(mut times: Vec<(f64, Instant)>, text: f64) -> (Vec<(f64, Instant)>, Vec<Wait>) {
-    let mut waits: Vec<Wait> = Vec::new();
+fn time_scale(mut times: Vec<(f64, Instant)>, text: f64) -> (Vec<(f64, Instant)>, Vec<LongPause>) {
+    let mut waits: Vec<LongPause> = Vec::new();
     for (&(right, end), &(left, start)) in times.iter().zip(times.iter().skip(1)) {
         let micros = end.0.saturating_sub(start.0);
         match waits.last_mut() {
             _ if micros < LONG_WAIT || left >= right => {}
             // Waits that touch look like one, so they get one length.
             Some(later) if later.left <= right => (later.left, later.micros) = (left, later.micros + micros),
-            _ => waits.push(Wait { left, right, micros, has_label: false }),
+            _ => waits.push(LongPause { left, right, micros, has_label: false }),
         }
     }
 
@@ -455,7 +455,7 @@ mod tests {
         let light = t.history().flow().light(pick.place, pick.moment);
         let d = diagram(&t, Some(&light));
         assert!(d.counted.0 > 0 && d.counted.1 > 0, "{:?}", d.counted);
-        assert_eq!(d.dots.iter().filter(|d| d.lit == Some(Side::Here)).count(), 1);
+        assert_eq!(d.dots.iter().filter(|d| d.lit == Some(Causality::Here)).count(), 1);
     }
 
     #[test]

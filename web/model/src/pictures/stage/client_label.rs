@@ -17,7 +17,7 @@ use zebu_core::stream::message::{ClientRequest, ClientResponse, Operation, Trans
 use zebu_core::wire::client::{Request, Response};
 use zebu_live::znodes::is_within;
 
-pub(super) struct Label {
+pub(super) struct ClientLabel {
     /// Empty if the result is about no request.
     pub request: String,
     pub result: String,
@@ -27,8 +27,8 @@ pub(super) struct Label {
     pub is_mistaken: bool,
 }
 
-impl Label {
-    pub fn of(scene: &Scene<'_>, client: &ClientView) -> Label {
+impl ClientLabel {
+    pub fn of(scene: &Scene<'_>, client: &ClientView) -> ClientLabel {
         let t = scene.texts;
         let recipe = shown_recipe(scene, client);
         let belief = tree::recipes::belief(scene, client);
@@ -37,20 +37,20 @@ impl Label {
         if let Some((key, _)) = belief.filter(|_| is_silent || (is_mistaken && recipe.is_some())) {
             let class = if is_mistaken { "alarm-text" } else { "good-text" };
             let request = if is_silent { result(scene, client, recipe).0 } else { String::new() };
-            return Label { request, result: t.t(key), class, is_mistaken };
+            return ClientLabel { request, result: t.t(key), class, is_mistaken };
         }
 
         if let Some((key, class)) = connection_news(scene, client) {
-            return Label { request: String::new(), result: t.t(key), class, is_mistaken };
+            return ClientLabel { request: String::new(), result: t.t(key), class, is_mistaken };
         }
 
         if recipe.is_none()
             && is_idle(client)
             && let Some((request, result, class)) = used_watch::words(scene, client)
         {
-            return Label { request, result, class, is_mistaken };
+            return ClientLabel { request, result, class, is_mistaken };
         }
-        if let Some(label) = Label::after_session(scene, client) {
+        if let Some(label) = ClientLabel::after_session(scene, client) {
             return label;
         }
 
@@ -64,11 +64,11 @@ impl Label {
             Some(kind) => recipes::kind(t, kind),
             None => request(t, client),
         };
-        Label { request, result, class, is_mistaken }
+        ClientLabel { request, result, class, is_mistaken }
     }
 
     /// The end of a session doesn't wipe out what has become of a request that got no answer.
-    fn after_session(scene: &Scene<'_>, client: &ClientView) -> Option<Label> {
+    fn after_session(scene: &Scene<'_>, client: &ClientView) -> Option<ClientLabel> {
         let last = client.transcript.last().filter(|_| client.ended && client.recipe.is_none())?;
         let (request, response) = last.request().zip(last.response())?;
         if !matches!(response, ClientResponse::NotSent(_) | ClientResponse::Error(ZkError::ConnectionLoss)) {
@@ -78,7 +78,7 @@ impl Label {
         let t = scene.texts;
         let (result, class) = failure(scene, client, request, response);
         let result = t.fill(Key::RequestAfterSession, &[("result", &result)]);
-        Some(Label { request: responses::short_request(t, request), result, class, is_mistaken: false })
+        Some(ClientLabel { request: responses::short_request(t, request), result, class, is_mistaken: false })
     }
 }
 
@@ -230,10 +230,10 @@ fn failure(
             (t.t(Key::RequestNoParent), "alarm-text")
         }
         (ClientResponse::NotSent(_), _)
-        | (ClientResponse::Error(ZkError::ConnectionLoss), Some(Fate::NotCarriedOut)) => {
+        | (ClientResponse::Error(ZkError::ConnectionLoss), Some(WriteFate::NotCarriedOut)) => {
             (t.t(Key::RequestNotCarriedOut), "alarm-text")
         }
-        (ClientResponse::Error(ZkError::ConnectionLoss), Some(Fate::Committed)) => {
+        (ClientResponse::Error(ZkError::ConnectionLoss), Some(WriteFate::Committed)) => {
             (t.fill(Key::RequestCommittedUnknown, &[("id", &client.id)]), "bold-text")
         }
         (ClientResponse::Error(ZkError::ConnectionLoss), None) => {
@@ -244,13 +244,13 @@ fn failure(
 }
 
 /// What the servers have made of a write. Its client may never learn that.
-enum Fate {
+enum WriteFate {
     Committed,
     NotCarriedOut,
 }
 
 /// The fate of a client's last request, if it is a write and has been decided.
-fn fate(scene: &Scene<'_>, client: &ClientView, request: &ClientRequest) -> Option<Fate> {
+fn fate(scene: &Scene<'_>, client: &ClientView, request: &ClientRequest) -> Option<WriteFate> {
     let mut past = scene.events.iter().rev().take(LOOK_BACK);
     let asked =
         past.find(|entry| matches!(&*entry.what, TraceEvent::Asked { client: who, .. } if *who == client.id))?;
@@ -259,14 +259,15 @@ fn fate(scene: &Scene<'_>, client: &ClientView, request: &ClientRequest) -> Opti
     since.map(|outcome| &outcome.kind).find_map(|kind| {
         // The client may have sent the same request before, and that one may end only now.
         if let OutcomeKind::NotCarriedOut { client: who, request: own, sent_at, .. } = kind {
-            return (*who == client.id && own == request && *sent_at == Some(asked.at)).then_some(Fate::NotCarriedOut);
+            return (*who == client.id && own == request && *sent_at == Some(asked.at))
+                .then_some(WriteFate::NotCarriedOut);
         }
 
         // An earlier write of the client may be decided only now.
         kind.write().filter(|write| write.client == Some(client.id) && is_made_by(&write.transaction, request))?;
         match kind {
-            OutcomeKind::Committed { .. } | OutcomeKind::Survived { .. } => Some(Fate::Committed),
-            OutcomeKind::Discarded { .. } => Some(Fate::NotCarriedOut),
+            OutcomeKind::Committed { .. } | OutcomeKind::Survived { .. } => Some(WriteFate::Committed),
+            OutcomeKind::Discarded { .. } => Some(WriteFate::NotCarriedOut),
             _ => None,
         }
     })

@@ -1,6 +1,6 @@
 //! Where the clients stand: near their servers, and outside the ring. Constants are in type sizes.
 
-use super::layout::{ClientPlace, IslandPlace, Layout, Seat};
+use super::layout::{ClientPlace, ClientSpot, IslandPlace, Layout};
 use crate::drawing::point;
 use crate::geometry::{Area, Point, Taken};
 use zebu_core::sim::command::ClientId;
@@ -22,7 +22,7 @@ const BEHIND: f64 = 40.0;
 
 impl Layout {
     /// Returns how many clients have words, and are in nobody's way.
-    pub(super) fn place_clients(&mut self, seats: &[Seat]) -> usize {
+    pub(super) fn place_clients(&mut self, seats: &[ClientSpot]) -> usize {
         let mut taken = self.taken_before_clients();
         let mut well_placed = 0;
 
@@ -52,7 +52,7 @@ impl Layout {
     }
 
     /// The free place with the lowest cost, in one of these shapes.
-    fn best_place(&self, (id, server): Seat, shapes: &[(f64, f64)], taken: &Taken) -> Option<(f64, ClientPlace)> {
+    fn best_place(&self, (id, server): ClientSpot, shapes: &[(f64, f64)], taken: &Taken) -> Option<(f64, ClientPlace)> {
         let size = self.type_size;
         let island = server.and_then(|id| self.island_of(id)).or(self.islands.first())?;
         let corner = Area::new(island.body.left, island.body.bottom, 0.0, 0.0);

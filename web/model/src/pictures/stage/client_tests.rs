@@ -1,8 +1,8 @@
 //! What the stage says about clients, and how their messages travel.
 
-use super::client_label::Label;
+use super::client_label::ClientLabel;
 use super::tests::{shown, stage, step_until};
-use super::traffic::Playhead;
+use super::traffic::DrawnMoment;
 use crate::action::{Action, TimeAction, View};
 use crate::drawing::check::{texts, words};
 use crate::drawing::{Drawing, Group, overlap};
@@ -34,7 +34,7 @@ fn wait(state: &mut State, seconds: u32) {
 }
 
 fn label(state: &State, client: ClientId) -> String {
-    let label = Label::of(&state.scene(), &state.view().clients[client.0 as usize]);
+    let label = ClientLabel::of(&state.scene(), &state.view().clients[client.0 as usize]);
     format!("{}|{}", label.request, label.result)
 }
 
@@ -56,7 +56,7 @@ fn flies(state: &State, kind: MessageKind) -> bool {
 /// The stage with its messages, so many microseconds after this moment.
 fn frame(state: &State, micros: u32) -> Drawing {
     let stage = stage(state);
-    let playhead = Playhead { now: state.view().at.0 as f64 + f64::from(micros), is_reduced: false };
+    let playhead = DrawnMoment { now: state.view().at.0 as f64 + f64::from(micros), is_reduced: false };
     Drawing { root: overlap::resolve(&stage.traffic.over(&stage.drawing.root, playhead)), ..stage.drawing }
 }
 
@@ -269,7 +269,7 @@ fn a_holder_whose_znode_was_deleted_only_thinks_that_it_holds_the_lock() {
         wait(&mut state, 1);
 
         assert_eq!([label(&state, A), label(&state, B)], ["|still thinks it holds the lock", "lock|current holder"]);
-        assert!(Label::of(&state.scene(), &state.view().clients[0]).is_mistaken);
+        assert!(ClientLabel::of(&state.scene(), &state.view().clients[0]).is_mistaken);
         assert!(shown(&state).replace('|', " ").contains("still thinks it holds the lock"), "{}", shown(&state));
     }
 }

@@ -1,8 +1,8 @@
 //! The clients, each beside its server, with its last request and what became of it.
 
-use super::client_label::Label;
-use super::layout::{ClientPlace, Seat};
-use super::{Canvas, home};
+use super::client_label::ClientLabel;
+use super::layout::{ClientPlace, ClientSpot};
+use super::{StageCanvas, home};
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
@@ -21,7 +21,7 @@ const RING: f64 = 1.3;
 const MAX_LINES: usize = 3;
 
 /// A text, and its style class.
-type Words<'a> = (&'a str, &'static str);
+type ClientWords<'a> = (&'a str, &'static str);
 
 /// The most clients that are drawn. The others are counted.
 const MAX_COUNT: usize = 12;
@@ -32,12 +32,13 @@ fn shown<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a ClientView> {
 }
 
 /// The clients to draw, the most important first. If nobody could write, there is a seat for a new client.
-pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
+pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<ClientSpot> {
     let mut clients: Vec<&ClientView> = shown(scene).collect();
     if clients.len() > 4 {
         order::sort_by_key(&mut clients, |client| (scene.highlight.fades_client(client.id), client.ended, client.id));
     }
-    let mut seats: Vec<Seat> = clients.iter().take(MAX_COUNT).map(|client| (client.id, home(scene, client))).collect();
+    let mut seats: Vec<ClientSpot> =
+        clients.iter().take(MAX_COUNT).map(|client| (client.id, home(scene, client))).collect();
 
     // A followed message needs the room, unless a student waits for something to decide.
     let has_room = !scene.options.follows || scene.options.you.is_some();
@@ -48,7 +49,7 @@ pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
     seats
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// The lines to their servers, and the clients.
     pub(super) fn clients(&mut self) -> (Group, Group) {
         let (mut tethers, mut layer) = (Group::new("tethers", ""), Group::new("clients", ""));
@@ -74,7 +75,7 @@ impl Canvas<'_> {
 
     fn client(&mut self, client: &ClientView, place: &ClientPlace) -> Group {
         let t = self.scene.texts;
-        let Label { request, result, class, is_mistaken } = Label::of(self.scene, client);
+        let ClientLabel { request, result, class, is_mistaken } = ClientLabel::of(self.scene, client);
         let ring = countdown_of_owner(self.scene, client);
         let left = ring.map(|ring| t.fill(Key::RequestSessionLeft, &[("n", &format!("{:.1}", ring.seconds))]));
 
@@ -125,7 +126,7 @@ impl Canvas<'_> {
     }
 
     /// The lines beside the disc. The request gets those that the news leave. A tap on them is a tap on the client.
-    fn words(&mut self, group: &mut Group, place: &ClientPlace, request: &str, news: &[Words<'_>]) {
+    fn words(&mut self, group: &mut Group, place: &ClientPlace, request: &str, news: &[ClientWords<'_>]) {
         group.circle("touch-area", Point::default(), self.size * if place.words.is_some() { 1.7 } else { 1.15 });
         let Some(room) = place.words else { return };
 

@@ -1,6 +1,6 @@
 //! The two votes that a followed server compares, field by field.
 
-use super::Canvas;
+use super::StageCanvas;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::follow::Presentation;
 use crate::follow::reaction::Consequence;
@@ -21,7 +21,7 @@ const FIELDS: [(VoteCriterion, Key); 3] = [
     (VoteCriterion::ServerId, Key::FollowFieldNumber),
 ];
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// `None` unless a vote has arrived.
     pub(super) fn comparison(&self, room: Area) -> Option<Group> {
         let (followed, progress) = self.scene.focus.shown?;

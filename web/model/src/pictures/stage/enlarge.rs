@@ -1,7 +1,7 @@
 //! The buttons that enlarge a part of the stage.
 
 use super::regions::Regions;
-use super::{Canvas, Marks};
+use super::{Marks, StageCanvas};
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, Parts, View};
 use crate::drawing::{Anchor, Group, parts, point, text};
@@ -20,7 +20,7 @@ pub(super) fn corner(scene: &Scene<'_>, marks: &Marks, regions: &Regions) -> Opt
     Some(Area::new(regions.servers.right - width, regions.servers.bottom - width, width, width))
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// The title of a part. A click opens the view that has the whole of it.
     pub(super) fn part_title(&self, title: &str, view: View, area: Area) -> Group {
         let size = self.side_type();

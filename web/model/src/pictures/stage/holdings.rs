@@ -1,6 +1,6 @@
 //! What a server holds: the value that the story is about, and the words for its writes.
 
-use super::Canvas;
+use super::StageCanvas;
 use crate::drawing::text;
 use crate::live::knowledge;
 use crate::pictures::{Scene, log_entries};
@@ -66,7 +66,7 @@ fn last_name(path: &str) -> String {
     paths::short(path.rsplit('/').next().unwrap_or(path))
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// The value beside a disc, and its style class.
     pub(super) fn value(&self, server: &ServerView, size: f64, room: f64) -> (String, &'static str) {
         let t = self.scene.texts;

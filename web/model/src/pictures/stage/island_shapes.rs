@@ -1,6 +1,6 @@
 //! Draws the islands, their titles and the borders between them.
 
-use super::Canvas;
+use super::StageCanvas;
 use super::layout::{CHANNEL, IslandPlace, TITLE};
 use super::news::repairs_links;
 use crate::action::{Action, View};
@@ -20,7 +20,7 @@ use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::DisplayState;
 use zebu_core::sim::view::protocol::StepKind;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(super) fn islands(&mut self, islands: &[Island<'_>]) -> Group {
         let mut layer = Group::new("islands", "");
         let told = self.told_island(islands).filter(|_| islands.len() > 1);

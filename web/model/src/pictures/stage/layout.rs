@@ -20,28 +20,28 @@ pub(super) const CLEARANCE: f64 = 0.4;
 
 /// How much room a server has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Detail {
+pub enum ServerDetail {
     /// A small disc without words.
     Number,
     Small,
     Large,
 }
 
-impl Detail {
+impl ServerDetail {
     fn diameter(self) -> f64 {
         match self {
-            Detail::Number => 2.0,
-            Detail::Small => 2.4,
-            Detail::Large => 3.6,
+            ServerDetail::Number => 2.0,
+            ServerDetail::Small => 2.4,
+            ServerDetail::Large => 3.6,
         }
     }
 
     /// The width of a server's words.
     pub(super) fn width(self) -> f64 {
         match self {
-            Detail::Number => 2.6,
-            Detail::Small => 6.3,
-            Detail::Large => 7.6,
+            ServerDetail::Number => 2.6,
+            ServerDetail::Small => 6.3,
+            ServerDetail::Large => 7.6,
         }
     }
 
@@ -54,15 +54,15 @@ impl Detail {
     /// The least distance between two footprints.
     pub(super) fn gap(self) -> f64 {
         match self {
-            Detail::Number => 0.1,
-            Detail::Small => 0.3,
-            Detail::Large => 1.0,
+            ServerDetail::Number => 0.1,
+            ServerDetail::Small => 0.3,
+            ServerDetail::Large => 1.0,
         }
     }
 }
 
 /// A client, and the server beside which it stands.
-pub(super) type Seat = (ClientId, Option<ServerId>);
+pub(super) type ClientSpot = (ClientId, Option<ServerId>);
 
 /// The places, in pixels.
 #[derive(Clone, Debug, PartialEq)]
@@ -71,7 +71,7 @@ pub struct Layout {
     /// The part of the picture for servers and clients.
     pub area: Area,
     pub type_size: f64,
-    pub detail: Detail,
+    pub detail: ServerDetail,
     /// How many lines of words each server has room for.
     pub(super) lines: usize,
     /// A deployment has one, around all its sites.
@@ -115,7 +115,7 @@ impl Layout {
             size,
             area,
             type_size,
-            detail: Detail::Large,
+            detail: ServerDetail::Large,
             lines: 0,
             islands: Vec::new(),
             sites: SitePlan::default(),
@@ -192,7 +192,7 @@ impl Layout {
         taken
     }
 
-    pub(super) fn with_detours(mut self, seats: &[Seat]) -> Layout {
+    pub(super) fn with_detours(mut self, seats: &[ClientSpot]) -> Layout {
         let links = self.links().map(|(a, b)| (Place::Server(a), Place::Server(b)));
         let tethers =
             seats.iter().filter_map(|(client, server)| Some((Place::Client(*client), Place::Server((*server)?))));

@@ -1,6 +1,6 @@
 //! The links within each island. Idle ones are faint; cut and slow ones are marked and named.
 
-use super::Canvas;
+use super::StageCanvas;
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, text};
 use crate::geometry::{Area, LINE, Point};
@@ -22,7 +22,7 @@ struct Link {
     cuts: usize,
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// The links, and the words beside them.
     pub(super) fn links(&mut self) -> (Group, Group) {
         let (mut lines, mut notes) = (

@@ -47,9 +47,9 @@ mod znodes;
 use crate::action::View;
 use crate::drawing::{Drawing, Group};
 use crate::follow::reaction::Reaction;
-use crate::follow::rules::Topic;
+use crate::follow::rules::RulesTopic;
 use crate::geometry::{Point, Taken};
-use crate::history::messages::Side;
+use crate::history::messages::Causality;
 use crate::islands::{self, Island};
 use crate::pictures::Scene;
 use crate::quorum_rule::QuorumRule;
@@ -87,8 +87,8 @@ pub struct Marks {
     /// Whether the caption names a zxid. Then the logs have theirs above the columns.
     pub names_zxid: bool,
     /// Causes and effects of the event that is picked in the space-time diagram.
-    pub lit_places: BTreeMap<Place, Side>,
-    pub lit_messages: BTreeMap<u64, Side>,
+    pub lit_places: BTreeMap<Place, Causality>,
+    pub lit_messages: BTreeMap<u64, Causality>,
 }
 
 /// One moment. Only its messages move until the next event.
@@ -104,7 +104,7 @@ pub struct Stage {
 }
 
 /// What all parts of the stage are drawn from.
-struct Canvas<'a> {
+struct StageCanvas<'a> {
     scene: &'a Scene<'a>,
     marks: &'a Marks,
     layout: &'a Layout,
@@ -133,7 +133,7 @@ impl Stage {
 
     /// While a message is followed, the places of the messages don't depend on the time.
     pub(super) fn with_followed_message(&self) -> Drawing {
-        let frame = self.traffic.over(&self.drawing.root, traffic::Playhead::default());
+        let frame = self.traffic.over(&self.drawing.root, traffic::DrawnMoment::default());
         Drawing { root: crate::drawing::overlap::resolve(&frame), ..self.drawing }
     }
 
@@ -147,7 +147,7 @@ impl Stage {
         let layout = cache.get(LayoutRequest::new(scene, &regions, &islands, seats, deployment).around(corner));
         let subject = holdings::subject(scene);
 
-        let mut canvas = Canvas::new(scene, &marks, &layout, regions, subject.as_deref());
+        let mut canvas = StageCanvas::new(scene, &marks, &layout, regions, subject.as_deref());
         let root = canvas.draw(&islands);
         Stage {
             drawing: Drawing { size: scene.size, root: Rc::new(root) },
@@ -167,19 +167,19 @@ pub(super) fn enlarged_logs(scene: &Scene<'_>) -> Group {
     let regions = Regions::new(scene, false);
     let without_servers = Layout::new(scene.size, regions.servers, regions.type_size);
     let subject = holdings::subject(scene);
-    Canvas::new(scene, &Marks::default(), &without_servers, regions, subject.as_deref()).enlarged_logs(&islands)
+    StageCanvas::new(scene, &Marks::default(), &without_servers, regions, subject.as_deref()).enlarged_logs(&islands)
 }
 
-impl<'a> Canvas<'a> {
+impl<'a> StageCanvas<'a> {
     fn new(
         scene: &'a Scene<'a>,
         marks: &'a Marks,
         layout: &'a Layout,
         regions: Regions,
         subject: Option<&'a str>,
-    ) -> Canvas<'a> {
+    ) -> StageCanvas<'a> {
         let simulation = scene.world.simulation();
-        Canvas {
+        StageCanvas {
             scene,
             marks,
             layout,
@@ -229,7 +229,7 @@ impl<'a> Canvas<'a> {
 
         // Two compared votes take the place of the znodes, or else of the logs. The caption has their facts too.
         let comparison = znodes.or(logs).and_then(|room| self.comparison(room));
-        if self.topic() == Some(Topic::Election) && znodes.take().is_none() && comparison.is_some() {
+        if self.topic() == Some(RulesTopic::Election) && znodes.take().is_none() && comparison.is_some() {
             logs = None;
         }
 
@@ -249,7 +249,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// What the rules are about, while something is followed.
-    fn topic(&self) -> Option<Topic> {
+    fn topic(&self) -> Option<RulesTopic> {
         self.scene.options.follows.then(|| self.scene.focus.topic(self.scene.world.spec().protocol, self.scene.view))
     }
 

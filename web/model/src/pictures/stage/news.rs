@@ -1,6 +1,6 @@
 //! What the headline is about, and what is still news.
 
-use super::{Canvas, LOOK_BACK};
+use super::{LOOK_BACK, StageCanvas};
 use crate::action::View;
 use crate::history::event_index::Entry;
 use crate::history::outcomes::Outcome;
@@ -13,7 +13,7 @@ use zebu_core::sim::command::Command;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::{DisplayState, Place};
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// While a message is followed, the headline is about that.
     pub(super) fn told_wave(&self) -> Option<&Wave> {
         self.scene.wave.filter(|_| !self.scene.options.follows)

@@ -2,10 +2,10 @@
 
 use super::holdings::has_decided;
 use super::server::vote_of;
-use super::{Canvas, LOOK_BACK};
+use super::{LOOK_BACK, StageCanvas};
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, text};
-use crate::follow::rules::Topic;
+use crate::follow::rules::RulesTopic;
 use crate::geometry::{Area, Point};
 use crate::history::outcomes::OutcomeKind;
 use crate::islands::{Island, is_established};
@@ -20,7 +20,7 @@ use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::status::TimerKind;
 use zebu_core::time::Instant;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// One more line at each server that has something to say, and room for it.
     pub(super) fn notes(&mut self, islands: &[Island<'_>]) -> Group {
         let mut layer = Group::new("notes", "");
@@ -145,8 +145,8 @@ impl Canvas<'_> {
 
     /// An epoch that a server has promised, but not entered. The rules of a recovery need every promise.
     pub(super) fn promise(&self, server: &ServerView) -> Option<String> {
-        let is_open =
-            server.protocol.is_none() && (server.accepted > server.current || self.topic() == Some(Topic::Recovery));
+        let is_open = server.protocol.is_none()
+            && (server.accepted > server.current || self.topic() == Some(RulesTopic::Recovery));
         is_open.then(|| self.scene.texts.fill(Key::ServerPromised, &[("n", &server.accepted)]))
     }
 

@@ -2,7 +2,7 @@
 
 use super::Stage;
 use super::tests::{ask, elected, shown, stage, step_until};
-use super::traffic::Playhead;
+use super::traffic::DrawnMoment;
 use crate::action::{Action, TimeAction};
 use crate::drawing::{Drawing, Group, check, glide};
 use crate::follow::reaction::Consequence;
@@ -27,7 +27,7 @@ pub(super) fn words_of(picture: &Rc<Group>, class: &str) -> Vec<String> {
 
 pub(super) fn picture(state: &State) -> Rc<Group> {
     let stage = stage(state);
-    stage.traffic.over(&stage.drawing.root, Playhead { now: state.view().at.0 as f64, is_reduced: false })
+    stage.traffic.over(&stage.drawing.root, DrawnMoment { now: state.view().at.0 as f64, is_reduced: false })
 }
 
 fn place(picture: &Rc<Group>, key: &str) -> Option<Point> {

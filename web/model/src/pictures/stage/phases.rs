@@ -1,6 +1,6 @@
 //! The strip of phases, with the one that the headline is about, and whose it is.
 
-use super::Canvas;
+use super::StageCanvas;
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
@@ -22,7 +22,7 @@ const OWNER_GAP: f64 = 0.6;
 
 /// What the strip shows.
 #[derive(Default)]
-struct Reading {
+struct PhaseReading {
     current: Option<Key>,
     /// The side or the servers that are in this phase, unless it is that of the whole ensemble.
     owner: Option<String>,
@@ -30,10 +30,10 @@ struct Reading {
     ongoing: Option<Key>,
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(super) fn phases(&self, islands: &[Island<'_>], area: Area) -> Group {
         let t = self.scene.texts;
-        let Reading { current, owner, ongoing } = self.reading(islands);
+        let PhaseReading { current, owner, ongoing } = self.reading(islands);
 
         if self.scene.is_first_screen && current.is_none_or(is_last_phase) {
             return Group::new("phases", "phases");
@@ -82,7 +82,7 @@ impl Canvas<'_> {
     }
 
     /// The phase of the headline's wave, or else that of its side.
-    fn reading(&self, islands: &[Island<'_>]) -> Reading {
+    fn reading(&self, islands: &[Island<'_>]) -> PhaseReading {
         let protocol = self.scene.world.spec().protocol;
         let phase_of = |island: &Island<'_>| {
             let shows_joining = self.scene.options.follows || !island.is_serving(&self.rule);
@@ -91,15 +91,15 @@ impl Canvas<'_> {
 
         let mut by_strength = self.strongest(islands).into_iter().chain(islands);
         let island = self.told_island(islands).or_else(|| by_strength.find(|island| phase_of(island).is_some()));
-        let Some(island) = island else { return Reading::default() };
+        let Some(island) = island else { return PhaseReading::default() };
 
         let of_island = phase_of(island);
         let current = self.told_wave().and_then(|wave| phase_of_wave(protocol, wave)).or(of_island);
         let is_working = of_island.is_some_and(is_last_phase) && island.is_serving(&self.rule);
         if is_working && current != of_island {
-            return Reading { current, owner: self.joiners(island), ongoing: of_island };
+            return PhaseReading { current, owner: self.joiners(island), ongoing: of_island };
         }
-        Reading { current, owner: self.side_name(island), ongoing: None }
+        PhaseReading { current, owner: self.side_name(island), ongoing: None }
     }
 
     /// The name of the servers that are on their way into a working ensemble.

@@ -2,7 +2,7 @@
 
 use super::arrangement::{Room, divide};
 use super::client_places::UPRIGHT;
-use super::layout::{CHANNEL, Detail, IslandPlace, Layout, METER, Seat, TITLE};
+use super::layout::{CHANNEL, ClientSpot, IslandPlace, Layout, METER, ServerDetail, TITLE};
 use super::regions::Regions;
 use super::site_plan::{Grid, ROW};
 use crate::drawing::point;
@@ -29,7 +29,7 @@ pub(super) struct LayoutRequest {
     sites: Vec<Vec<ServerId>>,
     /// How many lines of words a server has to say.
     lines: usize,
-    seats: Vec<Seat>,
+    seats: Vec<ClientSpot>,
     geometry: Geometry,
     leaders: Vec<ServerId>,
     moved: BTreeMap<ServerId, (f64, f64)>,
@@ -51,7 +51,7 @@ impl LayoutCache {
 
 #[derive(Clone, Copy)]
 struct LayoutChoice {
-    detail: Detail,
+    detail: ServerDetail,
     lines: usize,
     type_size: f64,
     /// The number of islands side by side.
@@ -65,7 +65,7 @@ impl LayoutRequest {
         scene: &Scene<'_>,
         regions: &Regions,
         islands: &[Island<'_>],
-        seats: Vec<Seat>,
+        seats: Vec<ClientSpot>,
         deployment: Option<&Deployment>,
     ) -> LayoutRequest {
         let sites = deployment.iter().flat_map(|all| all.sites.iter().map(|site| all.servers_in(&site.name).collect()));
@@ -133,8 +133,13 @@ impl LayoutRequest {
         }
 
         let columns = self.islands.len().isqrt().max(1);
-        let tightest =
-            LayoutChoice { detail: Detail::Number, lines: 0, type_size: self.types.0, columns, has_margins: false };
+        let tightest = LayoutChoice {
+            detail: ServerDetail::Number,
+            lines: 0,
+            type_size: self.types.0,
+            columns,
+            has_margins: false,
+        };
         crowded.unwrap_or_else(|| self.place_servers(tightest).0)
     }
 
@@ -160,7 +165,7 @@ impl LayoutRequest {
     }
 
     /// The servers say as much as there is room for, in the largest type.
-    fn best_grid(&self) -> (Detail, usize, Grid) {
+    fn best_grid(&self) -> (ServerDetail, usize, Grid) {
         let count = self.sites.len();
         for (detail, lines, size) in self.sizes() {
             let mut grids = (1..=count).rev().map(|columns| self.grid(detail, lines, size, columns));
@@ -169,30 +174,35 @@ impl LayoutRequest {
             }
         }
 
-        let tightest =
-            |columns| Grid { gap: 0.0, lists_routes: false, ..self.grid(Detail::Number, 0, self.types.0, columns) };
+        let tightest = |columns| Grid {
+            gap: 0.0,
+            lists_routes: false,
+            ..self.grid(ServerDetail::Number, 0, self.types.0, columns)
+        };
         (
-            Detail::Number,
+            ServerDetail::Number,
             0,
             (1..=count).map(tightest).find(|grid| grid.fits(&self.sites)).unwrap_or(tightest(count.min(3))),
         )
     }
 
     /// Discs, numbers of lines and type sizes, the best first. Discs shrink before the type gets hard to read.
-    fn sizes(&self) -> Vec<(Detail, usize, f64)> {
+    fn sizes(&self) -> Vec<(ServerDetail, usize, f64)> {
         let (smallest, largest) = self.types;
-        let small = (1..=self.lines).rev().map(|lines| (Detail::Small, lines));
+        let small = (1..=self.lines).rev().map(|lines| (ServerDetail::Small, lines));
 
         let mut sizes = Vec::new();
-        for (detail, lines) in [(Detail::Large, self.lines)].into_iter().chain(small).chain([(Detail::Number, 0)]) {
-            let least = if detail == Detail::Large { (largest * 0.85).max(smallest) } else { smallest };
+        for (detail, lines) in
+            [(ServerDetail::Large, self.lines)].into_iter().chain(small).chain([(ServerDetail::Number, 0)])
+        {
+            let least = if detail == ServerDetail::Large { (largest * 0.85).max(smallest) } else { smallest };
             sizes.extend((least as u32..=largest as u32).rev().map(|size| (detail, lines, f64::from(size))));
         }
         sizes
     }
 
     /// The user's own clients stand beside the sites, or below them.
-    fn grid(&self, detail: Detail, lines: usize, size: f64, columns: usize) -> Grid {
+    fn grid(&self, detail: ServerDetail, lines: usize, size: f64, columns: usize) -> Grid {
         let mut area = Area { top: self.area.top + METER * size, ..self.area };
         match self.seats.len() {
             0 => {}
@@ -291,7 +301,7 @@ impl LayoutRequest {
         }
 
         // A note may follow the words of a server. Few servers stay together on a large island.
-        let notes = size * if choice.detail == Detail::Large { 1.8 } else { 0.4 };
+        let notes = size * if choice.detail == ServerDetail::Large { 1.8 } else { 0.4 };
         let height = room.height() - footprint.1 - notes;
         let beside_clients = room.width() - footprint.0 - UPRIGHT.0 * size * 2.0;
         let round = (height * 1.1).max(footprint.0 * (count as f64 * 0.47).max(2.3));
@@ -314,8 +324,8 @@ impl LayoutRequest {
         let keeps_roles = (4..=6).contains(&count) && choice.lines == 1 && choice.type_size == self.types.0;
         let is_last_resort =
             self.islands.len() > 1 && !choice.has_margins && choice.type_size <= self.types.0.max(self.types.1 * 0.7);
-        let allows_grid =
-            choice.detail == Detail::Number || choice.detail == Detail::Small && (is_last_resort || keeps_roles);
+        let allows_grid = choice.detail == ServerDetail::Number
+            || choice.detail == ServerDetail::Small && (is_last_resort || keeps_roles);
         if is_tight && allows_grid && !choice.has_margins { room.grid(count) } else { wanted }
     }
 

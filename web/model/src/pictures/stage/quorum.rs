@@ -1,6 +1,6 @@
 //! The meters: a disc for each vote or acknowledgement, a bar where they are a quorum, and what that means in words.
 
-use super::Canvas;
+use super::StageCanvas;
 use super::tallies::{Counted, Tally};
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, parts, point, text};
@@ -11,7 +11,7 @@ use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// The counts of an island, where no logs are shown.
     pub(super) fn quorum(&mut self, island: &Island<'_>, row: Area) -> Group {
         let tallies: Vec<Tally> = self.tallies(island).into_iter().flatten().take(2).collect();

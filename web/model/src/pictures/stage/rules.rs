@@ -1,11 +1,11 @@
 //! The rules below a followed message, with the one that has decided. A narrow picture has only that one.
 
-use super::Canvas;
+use super::StageCanvas;
 use super::arrangement::divide;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::follow::Presentation;
 use crate::follow::reaction::Consequence;
-use crate::follow::rules::{RULES, Topic};
+use crate::follow::rules::{RULES, RulesTopic};
 use crate::geometry::Area;
 
 /// The height of a line, in type sizes.
@@ -13,8 +13,8 @@ const LINE: f64 = 1.15;
 /// What a rule needs besides its words, for its number and the ends of its lines, in type sizes.
 const MARGIN: f64 = 9.0;
 
-impl Canvas<'_> {
-    pub(super) fn rules(&self, topic: Topic, mut area: Area) -> Group {
+impl StageCanvas<'_> {
+    pub(super) fn rules(&self, topic: RulesTopic, mut area: Area) -> Group {
         let size = self.side_type();
         area.top += size * 0.4;
         let deciding = self.deciding(topic);
@@ -39,7 +39,7 @@ impl Canvas<'_> {
     }
 
     /// The rules are marked when the message has had its effect.
-    fn deciding(&self, topic: Topic) -> Vec<usize> {
+    fn deciding(&self, topic: RulesTopic) -> Vec<usize> {
         let Some((followed, Presentation::Done)) = self.scene.focus.shown else { return Vec::new() };
         let changes = [&followed.reaction.change].into_iter().chain(&followed.reaction.sequel);
         changes.filter(|change| change.is_of(topic)).filter_map(Consequence::rule).collect()
@@ -51,7 +51,7 @@ impl Canvas<'_> {
         followed.reaction.change.rule()
     }
 
-    fn rule(&self, topic: Topic, number: usize, area: Area, decides: bool) -> Group {
+    fn rule(&self, topic: RulesTopic, number: usize, area: Area, decides: bool) -> Group {
         let size = self.regions.type_size;
         let most = (area.height() / (size * LINE)) as usize;
         let lines = text::wrap(&topic.rule(self.scene.texts, number), size, area.width() - size * 1.9, most);

@@ -1,13 +1,13 @@
 //! A server: a disc with its number, its role and its timer. The role is also an outline, so nothing depends on colour.
 
-use super::Canvas;
+use super::StageCanvas;
 use super::layout::{CLEARANCE, CROWN};
 use super::regions::Regions;
 use super::site_plan::ROW;
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::Thread;
-use crate::follow::rules::Topic;
+use crate::follow::rules::RulesTopic;
 use crate::geometry::{Area, Point};
 use crate::islands::{Island, is_established};
 use crate::live::knowledge;
@@ -29,7 +29,7 @@ use zebu_core::wire::notification::Vote;
 const FINGER: f64 = 18.0;
 
 /// A line of words beside a disc, and its style class.
-pub(super) type Line = (String, &'static str);
+pub(super) type ServerLine = (String, &'static str);
 
 /// The most lines that a server has to say. It rarely changes, so the servers keep their places.
 pub(super) fn line_count(scene: &Scene<'_>, regions: &Regions, has_sites: bool) -> usize {
@@ -48,7 +48,7 @@ pub(super) fn line_count(scene: &Scene<'_>, regions: &Regions, has_sites: bool) 
 /// Without the znodes, each server has its value. The rules of elections and recoveries are not about values.
 fn shows_values(scene: &Scene<'_>, regions: &Regions) -> bool {
     let topic = scene.focus.topic(scene.world.spec().protocol, scene.view);
-    regions.znodes.is_none() && !(scene.options.follows && matches!(topic, Topic::Election | Topic::Recovery))
+    regions.znodes.is_none() && !(scene.options.follows && matches!(topic, RulesTopic::Election | RulesTopic::Recovery))
 }
 
 /// The vote of a server of ZooKeeper's protocol during an election. One that has just lost its leader has none yet.
@@ -61,7 +61,7 @@ fn candidate(server: &ServerView) -> Option<ServerId> {
     vote_of(server).map(|vote| vote.leader)
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(super) fn servers(&mut self, islands: &[Island<'_>]) -> Group {
         let mut layer = Group::new("servers", "");
         for server in &self.scene.view.servers {
@@ -113,7 +113,7 @@ impl Canvas<'_> {
         group
     }
 
-    fn face(&self, server: &ServerView, lines: &[Line], radius: f64) -> Group {
+    fn face(&self, server: &ServerView, lines: &[ServerLine], radius: f64) -> Group {
         let is_unknown = knowledge::is_unknown(self.scene.mirror, server.id);
         let acts = self.reaction().map_or(self.marks.spoken == Some(server.id), |reaction| reaction.is_at(server.id));
         let mut face = Group::new(server.id, "server")
@@ -145,7 +145,7 @@ impl Canvas<'_> {
     }
 
     /// The role, and then what no other part of the stage says.
-    fn lines(&self, server: &ServerView, island: &Island<'_>) -> Vec<Line> {
+    fn lines(&self, server: &ServerView, island: &Island<'_>) -> Vec<ServerLine> {
         let t = self.scene.texts;
         if let Some(outside) = self.outside(server) {
             return self.outside_lines(outside);
@@ -192,7 +192,7 @@ impl Canvas<'_> {
     }
 
     /// Writes the lines that have room, and returns their places around the disc's centre.
-    fn write_lines(&mut self, face: &mut Group, server: &ServerView, lines: &[Line], disc: Area) -> Vec<Area> {
+    fn write_lines(&mut self, face: &mut Group, server: &ServerView, lines: &[ServerLine], disc: Area) -> Vec<Area> {
         let lines = &lines[..lines.len().min(self.layout.lines)];
         let near = disc.height() / 2.0 + self.size * (CLEARANCE + ROW / 2.0);
         let crown = if self.has_crown(server) { CROWN } else { 0.0 };

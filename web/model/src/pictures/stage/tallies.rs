@@ -2,7 +2,7 @@
 
 use super::holdings::find;
 use super::news::has;
-use super::{Canvas, LOOK_BACK};
+use super::{LOOK_BACK, StageCanvas};
 use crate::follow::Presentation;
 use crate::follow::reaction::{Consequence, Reaction};
 use crate::history::outcomes::OutcomeKind;
@@ -96,7 +96,7 @@ impl Tally {
     }
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// Row by row, and first what the headline speaks of. An old leader may still count ACKs while others count votes.
     pub(super) fn tallies(&self, island: &Island<'_>) -> Vec<Vec<Tally>> {
         if !self.is_counting(island) {

@@ -1,7 +1,7 @@
 //! The words of a real server that has no stream. It is sampled, or else unknown.
 
-use super::Canvas;
-use super::server::Line;
+use super::StageCanvas;
+use super::server::ServerLine;
 use crate::drawing::text;
 use crate::live::{knowledge, wording as live};
 use crate::texts::Key;
@@ -26,7 +26,7 @@ impl Outside {
     }
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// `None` if the server has a stream, or is down.
     pub(super) fn outside(&self, server: &ServerView) -> Option<Outside> {
         let (t, mirror) = (self.scene.texts, self.scene.mirror?);
@@ -79,7 +79,7 @@ impl Canvas<'_> {
     }
 
     /// The lines beside its disc.
-    pub(super) fn outside_lines(&self, outside: Outside) -> Vec<Line> {
+    pub(super) fn outside_lines(&self, outside: Outside) -> Vec<ServerLine> {
         let (class, main) = outside.main;
         let small: Vec<&str> = outside.small.iter().map(String::as_str).collect();
         let small = text::first_fitting(&small, self.small_type(), self.room_for_words());

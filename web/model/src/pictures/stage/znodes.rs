@@ -7,15 +7,15 @@ use crate::follow::reaction::Consequence;
 use crate::geometry::Area;
 use crate::islands::is_established;
 use crate::live::knowledge;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::pictures::tree::names;
-use crate::pictures::tree::part::{Drawn, Part};
+use crate::pictures::tree::part::{Drawn, TreePart};
 use crate::texts::Key;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::{DisplayState, ServerView, ZnodeView};
 use zebu_core::tree::path;
 
-impl<'a> Canvas<'a> {
+impl<'a> StageCanvas<'a> {
     pub(super) fn znodes(&mut self, mut area: Area) -> Group {
         let t = self.scene.texts;
         let size = self.regions.type_size;
@@ -59,7 +59,7 @@ impl<'a> Canvas<'a> {
 
     fn tree(&self, server: ServerId, area: Area) -> Option<Drawn> {
         let entry_place = |zxid| self.entry_places.get(&(server, zxid)).copied();
-        let mut part = Part { server, subject: self.subject, area, size: self.regions.type_size, source: None };
+        let mut part = TreePart { server, subject: self.subject, area, size: self.regions.type_size, source: None };
         if !self.is_under_load() {
             part.source = Some(&entry_place);
         }

@@ -1,6 +1,6 @@
 //! Chooses the names that have room above the timeline, and places them. All lengths are pixels.
 
-use super::names::Tone;
+use super::names::MomentTone;
 use crate::drawing::text;
 use crate::history::landmarks::Weight;
 use std::cmp::Reverse;
@@ -16,7 +16,7 @@ pub struct NamedMoment {
     /// A share of the timeline.
     pub place: f64,
     pub name: String,
-    pub tone: Tone,
+    pub tone: MomentTone,
     pub(super) weight: Weight,
 }
 

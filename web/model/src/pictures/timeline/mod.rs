@@ -13,7 +13,7 @@ use crate::history::leaders::Leadership;
 use crate::texts::{Key, Texts};
 use labels::NAME_PADDING;
 pub use labels::{Label, NamedMoment};
-pub use names::Tone;
+pub use names::MomentTone;
 use zebu_core::collections::order;
 use zebu_core::id::Epoch;
 use zebu_scenario_file::saved_run::Bookmark;
@@ -48,7 +48,7 @@ impl Overview {
             moment: mark.moment,
             place: place(&axis, mark.moment),
             name: mark.name.clone(),
-            tone: Tone::Bookmark,
+            tone: MomentTone::Bookmark,
             weight: Weight::Bookmark,
         };
 

@@ -16,39 +16,39 @@ const MAX_WRITE_WIDTH: f64 = 6.0;
 
 /// Whether a moment is good or bad news.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tone {
+pub enum MomentTone {
     Plain,
     Good,
     Bad,
     Bookmark,
 }
 
-impl Tone {
+impl MomentTone {
     /// Its style class.
     pub fn class(self) -> &'static str {
         match self {
-            Tone::Plain => "is-plain",
-            Tone::Good => "is-good",
-            Tone::Bad => "is-bad",
-            Tone::Bookmark => "bookmark",
+            MomentTone::Plain => "is-plain",
+            MomentTone::Good => "is-good",
+            MomentTone::Bad => "is-bad",
+            MomentTone::Bookmark => "bookmark",
         }
     }
 }
 
-pub(super) fn of(t: &Texts, news: News<'_>) -> (String, Tone) {
+pub(super) fn of(t: &Texts, news: News<'_>) -> (String, MomentTone) {
     match news {
         News::Fault(fault) => of_fault(t, fault),
         News::Outcome(outcome) => of_outcome(t, outcome),
-        News::Leader(leader) => (t.fill(Key::MomentLeads, &[("id", &leader)]), Tone::Plain),
+        News::Leader(leader) => (t.fill(Key::MomentLeads, &[("id", &leader)]), MomentTone::Plain),
         News::Minority { servers, has_leader } => {
-            let tone = if has_leader { Tone::Bad } else { Tone::Plain };
+            let tone = if has_leader { MomentTone::Bad } else { MomentTone::Plain };
             (t.fill(Key::MomentMinority, &[("side", &side_name(servers))]), tone)
         }
-        News::Lock(client) => (t.fill(Key::MomentLock, &[("id", &client)]), Tone::Good),
+        News::Lock(client) => (t.fill(Key::MomentLock, &[("id", &client)]), MomentTone::Good),
     }
 }
 
-fn of_fault(t: &Texts, fault: &Fault) -> (String, Tone) {
+fn of_fault(t: &Texts, fault: &Fault) -> (String, MomentTone) {
     let key = match fault.kind {
         FaultKind::Stopped => Key::MomentStopped,
         FaultKind::Started => Key::MomentStarted,
@@ -58,7 +58,7 @@ fn of_fault(t: &Texts, fault: &Fault) -> (String, Tone) {
         FaultKind::Split => Key::MomentSplit,
         FaultKind::Repaired => Key::MomentRepaired,
         FaultKind::Disk => Key::MomentDisk,
-        FaultKind::Violation => return (t.t(Key::MomentViolated), Tone::Bad),
+        FaultKind::Violation => return (t.t(Key::MomentViolated), MomentTone::Bad),
     };
 
     let id = |place: &Place| match place {
@@ -70,28 +70,28 @@ fn of_fault(t: &Texts, fault: &Fault) -> (String, Tone) {
         Place::Client(id) => id.to_string(),
     };
     let ids: Vec<String> = fault.places.iter().map(id).collect();
-    (t.fill(key, &[("ids", &ids.join(&t.t(Key::ListComma)))]), Tone::Plain)
+    (t.fill(key, &[("ids", &ids.join(&t.t(Key::ListComma)))]), MomentTone::Plain)
 }
 
-fn of_outcome(t: &Texts, outcome: &OutcomeKind) -> (String, Tone) {
+fn of_outcome(t: &Texts, outcome: &OutcomeKind) -> (String, MomentTone) {
     let of_write = |key, write: &Write| t.fill(key, &[("write", &brief(t, &write.transaction))]);
     match outcome {
         OutcomeKind::Committed { write, .. } | OutcomeKind::Survived { write, .. } => {
-            (of_write(Key::MomentCommitted, write), Tone::Good)
+            (of_write(Key::MomentCommitted, write), MomentTone::Good)
         }
-        OutcomeKind::Waits { write, .. } => (of_write(Key::MomentWaits, write), Tone::Plain),
-        OutcomeKind::Discarded { write, is_lost: true, .. } => (of_write(Key::MomentLost, write), Tone::Bad),
-        OutcomeKind::Discarded { write, .. } => (of_write(Key::MomentNotCarriedOut, write), Tone::Bad),
+        OutcomeKind::Waits { write, .. } => (of_write(Key::MomentWaits, write), MomentTone::Plain),
+        OutcomeKind::Discarded { write, is_lost: true, .. } => (of_write(Key::MomentLost, write), MomentTone::Bad),
+        OutcomeKind::Discarded { write, .. } => (of_write(Key::MomentNotCarriedOut, write), MomentTone::Bad),
         OutcomeKind::NotCarriedOut { client, request, .. } => {
-            (t.fill(Key::MomentNotCarriedOut, &[("write", &brief_request(t, *client, request))]), Tone::Bad)
+            (t.fill(Key::MomentNotCarriedOut, &[("write", &brief_request(t, *client, request))]), MomentTone::Bad)
         }
-        OutcomeKind::Answered { client, .. } => (t.fill(Key::MomentAnswered, &[("id", client)]), Tone::Plain),
-        OutcomeKind::Elected { leader, .. } => (t.fill(Key::MomentLeads, &[("id", leader)]), Tone::Plain),
-        OutcomeKind::GaveUp { leader, .. } => (t.fill(Key::MomentGaveUp, &[("id", leader)]), Tone::Plain),
-        OutcomeKind::NoMajority { .. } => (t.t(Key::IslandMinority), Tone::Bad),
-        OutcomeKind::CaughtUp { server, .. } => (t.fill(Key::MomentCaughtUp, &[("id", server)]), Tone::Plain),
-        OutcomeKind::WatchFired { client, .. } => (t.fill(Key::MomentNotified, &[("id", client)]), Tone::Plain),
-        OutcomeKind::SessionExpired { .. } => (t.t(Key::TimersExpired), Tone::Bad),
+        OutcomeKind::Answered { client, .. } => (t.fill(Key::MomentAnswered, &[("id", client)]), MomentTone::Plain),
+        OutcomeKind::Elected { leader, .. } => (t.fill(Key::MomentLeads, &[("id", leader)]), MomentTone::Plain),
+        OutcomeKind::GaveUp { leader, .. } => (t.fill(Key::MomentGaveUp, &[("id", leader)]), MomentTone::Plain),
+        OutcomeKind::NoMajority { .. } => (t.t(Key::IslandMinority), MomentTone::Bad),
+        OutcomeKind::CaughtUp { server, .. } => (t.fill(Key::MomentCaughtUp, &[("id", server)]), MomentTone::Plain),
+        OutcomeKind::WatchFired { client, .. } => (t.fill(Key::MomentNotified, &[("id", client)]), MomentTone::Plain),
+        OutcomeKind::SessionExpired { .. } => (t.t(Key::TimersExpired), MomentTone::Bad),
     }
 }
 

@@ -63,7 +63,7 @@ fn a_laptop_names_the_whole_story_of_a_partition_and_a_phone_its_end() {
     let tone = |name: &str| state.overview().moments.iter().find(|named| named.name == name).unwrap().tone;
     assert_eq!(
         ["/price=30 committed", "/price=20 not carried out", "repaired"].map(tone),
-        [Tone::Good, Tone::Bad, Tone::Plain]
+        [MomentTone::Good, MomentTone::Bad, MomentTone::Plain]
     );
 
     state.act(Action::Language(Lang::Zh));
@@ -84,21 +84,21 @@ fn the_story_is_named_at_the_very_moment_of_its_end() {
 }
 
 /// All names after the first so many, with or without room.
-fn all_names(state: &State, skipped: usize) -> Vec<(String, Tone)> {
+fn all_names(state: &State, skipped: usize) -> Vec<(String, MomentTone)> {
     state.overview().moments.into_iter().skip(skipped).map(|named| (named.name, named.tone)).collect()
 }
 
 #[test]
 fn a_minority_is_named_and_only_red_if_writes_stop() {
     for (sides, name, tone) in [
-        ("2 | 1,3,4,5", "2: no majority", Tone::Plain),
-        ("4,5 | 1,2,3", "4+5: no majority", Tone::Bad),
-        ("1,2 | 3,4 | 5", "no majority", Tone::Bad),
+        ("2 | 1,3,4,5", "2: no majority", MomentTone::Plain),
+        ("4,5 | 1,2,3", "4+5: no majority", MomentTone::Bad),
+        ("1,2 | 3,4 | 5", "no majority", MomentTone::Bad),
     ] {
         let mut state = State::at("#/free");
         let opening = all_names(&state, 0).len();
         state.act(Action::Partition(sides.into()));
-        assert_eq!(all_names(&state, opening), [("network split".into(), Tone::Plain), (name.into(), tone)]);
+        assert_eq!(all_names(&state, opening), [("network split".into(), MomentTone::Plain), (name.into(), tone)]);
     }
 }
 

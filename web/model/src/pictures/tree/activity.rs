@@ -2,7 +2,7 @@
 
 use super::names::client_of;
 use super::replicas::Replica;
-use super::{Scale, names, recipes};
+use super::{TreeScale, names, recipes};
 use crate::history::event_index::Entry;
 use crate::pictures::Scene;
 use zebu_core::collections::{BTreeMap, BTreeSet};
@@ -39,7 +39,7 @@ pub(super) enum Tie {
 }
 
 /// A client's last request.
-pub(super) struct Request<'a> {
+pub(super) struct LastRequest<'a> {
     pub asked: &'a ClientRequest,
     /// `None` while it is pending.
     pub answer: Option<&'a ClientResponse>,
@@ -50,17 +50,17 @@ pub(super) struct Request<'a> {
     pub is_stale: bool,
 }
 
-pub(super) struct Activity<'a> {
+pub(super) struct ClientActivity<'a> {
     pub client: &'a ClientView,
     /// `None` if its recipe says more.
-    pub request: Option<Request<'a>>,
+    pub request: Option<LastRequest<'a>>,
     pub ties: Vec<(String, Tie)>,
 }
 
-impl<'a> Activity<'a> {
-    pub fn all(scene: &Scene<'a>, newest: &Replica<'a>, scale: Scale) -> Vec<Activity<'a>> {
-        let mut all: Vec<_> = scene.view.clients.iter().map(|client| Activity::new(scene, client)).collect();
-        if scale == Scale::Enlarged {
+impl<'a> ClientActivity<'a> {
+    pub fn all(scene: &Scene<'a>, newest: &Replica<'a>, scale: TreeScale) -> Vec<ClientActivity<'a>> {
+        let mut all: Vec<_> = scene.view.clients.iter().map(|client| ClientActivity::new(scene, client)).collect();
+        if scale == TreeScale::Enlarged {
             count_crowd(scene, &mut all);
             for activity in &mut all {
                 activity.add_request(scene, newest);
@@ -77,7 +77,7 @@ impl<'a> Activity<'a> {
 
         let is_mistaken = |client: &ClientView| client.paused && recipes::is_mistaken(scene, newest.tree, client);
         let has_rivals = scene.view.clients.iter().any(is_mistaken);
-        for Activity { client, ties, .. } in &mut all {
+        for ClientActivity { client, ties, .. } in &mut all {
             drop_incidental(scene, client, ties);
             // A notification would distract from a client's end, and from two holders of one lock.
             if client.ended || has_rivals {
@@ -87,9 +87,9 @@ impl<'a> Activity<'a> {
         all
     }
 
-    fn new(scene: &Scene<'a>, client: &'a ClientView) -> Activity<'a> {
+    fn new(scene: &Scene<'a>, client: &'a ClientView) -> ClientActivity<'a> {
         let fired = event_in_transit(scene, client.id).or_else(|| notification(scene, client.id));
-        Activity { client, request: None, ties: Vec::from_iter(fired) }
+        ClientActivity { client, request: None, ties: Vec::from_iter(fired) }
     }
 
     /// Whether it was notified in the queue of a lock, and it isn't its turn yet.
@@ -123,11 +123,11 @@ pub(super) fn watchers(scene: &Scene<'_>, path: &str) -> Vec<(ClientId, WatchTyp
 
 /// Whether a client watches any path, even one without a znode.
 pub(super) fn has_watches(scene: &Scene<'_>) -> bool {
-    watched_paths(scene, Scale::Part).iter().any(|path| !watchers(scene, path).is_empty())
+    watched_paths(scene, TreeScale::Part).iter().any(|path| !watchers(scene, path).is_empty())
 }
 
 /// The paths that may have a watch. Those without a znode are known only from the requests.
-fn watched_paths<'a>(scene: &Scene<'a>, scale: Scale) -> BTreeSet<&'a str> {
+fn watched_paths<'a>(scene: &Scene<'a>, scale: TreeScale) -> BTreeSet<&'a str> {
     let mut paths = BTreeSet::new();
     for server in &scene.view.servers {
         let watched = server.tree.iter().filter(|znode| znode.watches > 0);
@@ -135,7 +135,7 @@ fn watched_paths<'a>(scene: &Scene<'a>, scale: Scale) -> BTreeSet<&'a str> {
     }
 
     // The stage is drawn too often to search the past.
-    let searched = if scale == Scale::Enlarged { SEARCHED } else { 0 };
+    let searched = if scale == TreeScale::Enlarged { SEARCHED } else { 0 };
     let asked = past(scene).take(searched).filter_map(|entry| match &*entry.what {
         TraceEvent::Asked { request, .. } => Some(request),
         _ => None,
@@ -165,8 +165,8 @@ fn notification(scene: &Scene<'_>, to: ClientId) -> Option<(String, Tie)> {
 }
 
 /// If a znode has just notified a crowd, the subject is how many notifications it takes. So its marks count all of them.
-fn count_crowd(scene: &Scene<'_>, all: &mut [Activity<'_>]) {
-    let source = |activity: &Activity<'_>| match activity.ties.first()? {
+fn count_crowd(scene: &Scene<'_>, all: &mut [ClientActivity<'_>]) {
+    let source = |activity: &ClientActivity<'_>| match activity.ties.first()? {
         (path, Tie::Notified(kind, _)) => Some((path.clone(), *kind)),
         _ => None,
     };
@@ -183,7 +183,7 @@ fn count_crowd(scene: &Scene<'_>, all: &mut [Activity<'_>]) {
         }
     }
 
-    for Activity { client, ties, .. } in all {
+    for ClientActivity { client, ties, .. } in all {
         let Some(count) = counts.get(&client.id) else { continue };
         ties.retain(|(path, tie)| path != crowded || !matches!(tie, Tie::Notified(..) | Tie::Fires));
         ties.insert(0, (crowded.clone(), Tie::Notified(*change, *count)));
@@ -195,7 +195,7 @@ pub(super) fn is_refusal(error: ZkError) -> bool {
     !matches!(error, ZkError::ConnectionLoss | ZkError::NoNode)
 }
 
-fn requested(request: &Request<'_>) -> Option<(String, Tie)> {
+fn requested(request: &LastRequest<'_>) -> Option<(String, Tie)> {
     // Only the answer has the name of a sequential znode.
     let created = request.answer.and_then(ClientResponse::path);
     let error = request.error.or(request.answer.and_then(ClientResponse::rollback));
@@ -207,7 +207,7 @@ fn requested(request: &Request<'_>) -> Option<(String, Tie)> {
 }
 
 /// The znode of the operation that has made a multi fail.
-fn failed_in_multi<'a>(request: &Request<'a>) -> Option<&'a str> {
+fn failed_in_multi<'a>(request: &LastRequest<'a>) -> Option<&'a str> {
     let wire::Request::Multi { ops } = request.asked.parsed.as_deref()? else { return None };
     let ClientResponse::Success(wire::Response::Multi(results)) = request.answer? else { return None };
 
@@ -222,7 +222,7 @@ fn assigned(client: &ClientView) -> Option<String> {
     Some(names::child(names::parent(&recipe.path)?, names::name(recipe.node.as_ref()?)))
 }
 
-fn last_request<'a>(scene: &Scene<'a>, newest: &Replica<'_>, client: &'a ClientView) -> Option<Request<'a>> {
+fn last_request<'a>(scene: &Scene<'a>, newest: &Replica<'_>, client: &'a ClientView) -> Option<LastRequest<'a>> {
     let last = client.transcript.iter().rfind(|entry| entry.request().is_some())?;
     if client.ended || is_in_recipe(scene, client) {
         return None;
@@ -230,7 +230,8 @@ fn last_request<'a>(scene: &Scene<'a>, newest: &Replica<'_>, client: &'a ClientV
 
     let (asked, answer) = (last.request()?, last.response());
     let has_failed = last.has_failed() || last.is_rolled_back();
-    let mut request = Request { asked, answer, has_failed, error: None, is_recent: answer.is_none(), is_stale: false };
+    let mut request =
+        LastRequest { asked, answer, has_failed, error: None, is_recent: answer.is_none(), is_stale: false };
     let answered = past(scene).enumerate().find_map(|(age, entry)| match &*entry.what {
         TraceEvent::Answered { client: to, error, zxid, .. } if *to == client.id => Some((age, *error, *zxid)),
         _ => None,
@@ -255,7 +256,7 @@ fn is_in_recipe(scene: &Scene<'_>, client: &ClientView) -> bool {
 }
 
 /// The last transaction that changed what a read returns.
-fn last_change(newest: &Replica<'_>, request: &Request<'_>) -> Option<Zxid> {
+fn last_change(newest: &Replica<'_>, request: &LastRequest<'_>) -> Option<Zxid> {
     let stat = newest.tree.stat(names::path_in(request.asked)?)?;
     match (request.asked.operation()?, request.error) {
         (Operation::Get | Operation::Stat | Operation::List, Some(ZkError::NoNode)) => Some(stat.czxid),

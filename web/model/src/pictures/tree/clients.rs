@@ -1,7 +1,7 @@
 //! The clients of the enlarged tree, each with its caption. In a crowd, clients that do the same share one.
 
-use super::activity::{Activity, Tie};
-use super::{Facts, LINE, Line, recipes, signs};
+use super::activity::{ClientActivity, Tie};
+use super::{LINE, TreeFacts, TreeLine, recipes, signs};
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
@@ -34,20 +34,20 @@ const MAX_APART: usize = 6;
 
 /// A client with all its lines.
 #[derive(Clone)]
-pub(super) struct Member<'a> {
-    pub activity: &'a Activity<'a>,
-    pub lines: Vec<Line>,
+pub(super) struct ListedClient<'a> {
+    pub activity: &'a ClientActivity<'a>,
+    pub lines: Vec<TreeLine>,
 }
 
 /// Clients with one caption. That of several stands below their discs.
-struct Cell<'a> {
-    members: Vec<Member<'a>>,
+struct ClientCell<'a> {
+    members: Vec<ListedClient<'a>>,
     rows: Vec<(&'static str, String)>,
 }
 
 /// Where the clients stand.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum ClientsPlace {
     /// In one column.
     Beside,
     Below,
@@ -57,7 +57,7 @@ pub(super) enum Place {
 
 /// The clients that have room, in columns.
 pub(super) struct List<'a> {
-    cells: Vec<Cell<'a>>,
+    cells: Vec<ClientCell<'a>>,
     columns: usize,
     /// The width of a column, in type sizes.
     width: f64,
@@ -68,7 +68,7 @@ pub(super) struct List<'a> {
 
 impl<'a> List<'a> {
     /// The first of `members`, in the first of `sizes` in which all have room.
-    pub fn new(members: &[Member<'a>], room: Area, place: Place, sizes: &[f64]) -> List<'a> {
+    pub fn new(members: &[ListedClient<'a>], room: Area, place: ClientsPlace, sizes: &[f64]) -> List<'a> {
         let groups = alike(members);
         let mut list = List { cells: Vec::new(), columns: 1, width: 0.0, size: 1.0, area: room };
         // A large type is not worth broken lines.
@@ -77,14 +77,14 @@ impl<'a> List<'a> {
         let attempts = legible.map(|size| (*size, true)).chain(sizes.last().map(|size| (*size, false)));
         for (size, has_minor_lines) in attempts {
             let most = match place {
-                Place::Beside => 1,
-                Place::Below => (room.width() / size / COLUMN) as usize,
-                Place::Row => groups.len(),
+                ClientsPlace::Beside => 1,
+                ClientsPlace::Below => (room.width() / size / COLUMN) as usize,
+                ClientsPlace::Row => groups.len(),
             };
             list.columns = most.min(groups.len()).max(1);
             list.width = room.width() / size / list.columns as f64;
             list.size = size;
-            list.cells = groups.iter().map(|members| Cell::new(members, list.width, has_minor_lines)).collect();
+            list.cells = groups.iter().map(|members| ClientCell::new(members, list.width, has_minor_lines)).collect();
             if list.sorted_height() * size <= room.height() {
                 break;
             }
@@ -94,7 +94,7 @@ impl<'a> List<'a> {
             list.drop_one(members);
         }
         let height = list.sorted_height() * list.size;
-        let top = if place == Place::Beside { room.middle().y - height / 2.0 } else { room.bottom - height };
+        let top = if place == ClientsPlace::Beside { room.middle().y - height / 2.0 } else { room.bottom - height };
         list.area = Area::new(room.left, top, room.width(), height);
         list
     }
@@ -111,17 +111,17 @@ impl<'a> List<'a> {
 
     /// Puts the cells into the order of their letters, and returns their height in type sizes.
     fn sorted_height(&mut self) -> f64 {
-        order::sort_by_key(&mut self.cells, Cell::id);
+        order::sort_by_key(&mut self.cells, ClientCell::id);
         self.cells.chunks(self.columns).map(|row| self.row_height(row)).sum()
     }
 
-    fn row_height(&self, row: &[Cell<'_>]) -> f64 {
+    fn row_height(&self, row: &[ClientCell<'_>]) -> f64 {
         row.iter().map(|cell| cell.height(self.width)).fold(0.0, f64::max) + GAP
     }
 
     /// Leaves out the client that comes last in `members`.
-    fn drop_one(&mut self, members: &[Member<'_>]) {
-        for id in members.iter().rev().map(Member::id) {
+    fn drop_one(&mut self, members: &[ListedClient<'_>]) {
+        for id in members.iter().rev().map(ListedClient::id) {
             let Some(cell) = self.cells.iter_mut().find(|cell| cell.members.iter().any(|one| one.id() == id)) else {
                 continue;
             };
@@ -132,7 +132,7 @@ impl<'a> List<'a> {
     }
 
     /// `znodes` has the places from which notifications come.
-    pub fn draw(&self, facts: &Facts<'_>, znodes: &BTreeMap<String, Point>) -> Group {
+    pub fn draw(&self, facts: &TreeFacts<'_>, znodes: &BTreeMap<String, Point>) -> Group {
         let (mut clients, mut events) = (Group::new("discs", ""), Group::new("events", ""));
         let mut top = self.area.top;
         for row in self.cells.chunks(self.columns) {
@@ -154,7 +154,7 @@ impl<'a> List<'a> {
     }
 
     /// The member of a cell at `position`. The first one carries the caption.
-    fn client(&self, facts: &Facts<'_>, cell: &Cell<'_>, position: usize, corner: Point) -> Group {
+    fn client(&self, facts: &TreeFacts<'_>, cell: &ClientCell<'_>, position: usize, corner: Point) -> Group {
         let size = self.size;
         let in_row = discs_in_row(cell.members.len(), self.width);
         let (column, row) = ((position % in_row) as f64, (position / in_row) as f64);
@@ -176,21 +176,21 @@ impl<'a> List<'a> {
     }
 }
 
-impl Member<'_> {
+impl ListedClient<'_> {
     fn id(&self) -> ClientId {
         self.activity.client.id
     }
 
-    fn major_lines(&self) -> impl Iterator<Item = &Line> {
+    fn major_lines(&self) -> impl Iterator<Item = &TreeLine> {
         self.lines.iter().filter(|line| !line.is_minor)
     }
 }
 
 /// The members that share a caption.
-fn alike<'a>(members: &[Member<'a>]) -> Vec<Vec<Member<'a>>> {
-    let mut groups: Vec<Vec<Member<'a>>> = Vec::new();
+fn alike<'a>(members: &[ListedClient<'a>]) -> Vec<Vec<ListedClient<'a>>> {
+    let mut groups: Vec<Vec<ListedClient<'a>>> = Vec::new();
     for member in members {
-        let can_join = |group: &&mut Vec<Member<'a>>| {
+        let can_join = |group: &&mut Vec<ListedClient<'a>>| {
             members.len() > MAX_APART && group.iter().all(|other| other.major_lines().eq(member.major_lines()))
         };
         match groups.iter_mut().find(can_join) {
@@ -199,7 +199,7 @@ fn alike<'a>(members: &[Member<'a>]) -> Vec<Vec<Member<'a>>> {
         }
     }
     for group in &mut groups {
-        order::sort_by_key(group, Member::id);
+        order::sort_by_key(group, ListedClient::id);
     }
     groups
 }
@@ -210,8 +210,8 @@ fn discs_in_row(count: usize, width: f64) -> usize {
     count.div_ceil(count.div_ceil(most).max(1)).max(1)
 }
 
-impl<'a> Cell<'a> {
-    fn new(members: &[Member<'a>], width: f64, has_minor_lines: bool) -> Cell<'a> {
+impl<'a> ClientCell<'a> {
+    fn new(members: &[ListedClient<'a>], width: f64, has_minor_lines: bool) -> ClientCell<'a> {
         let room = width - if members.len() == 1 { INDENT + 0.2 } else { GAP };
         let mut rows = Vec::new();
         for line in members.iter().take(1).flat_map(|member| &member.lines) {
@@ -235,11 +235,11 @@ impl<'a> Cell<'a> {
         }
 
         rows.truncate(MAX_ROWS);
-        Cell { members: members.to_vec(), rows }
+        ClientCell { members: members.to_vec(), rows }
     }
 
     fn id(&self) -> Option<ClientId> {
-        self.members.first().map(Member::id)
+        self.members.first().map(ListedClient::id)
     }
 
     /// In type sizes.
@@ -253,7 +253,7 @@ impl<'a> Cell<'a> {
     }
 }
 
-fn disc(facts: &Facts<'_>, member: &Member<'_>, size: f64) -> Group {
+fn disc(facts: &TreeFacts<'_>, member: &ListedClient<'_>, size: f64) -> Group {
     let client = member.activity.client;
     let name = facts.scene.texts.fill(Key::ZnodesClient, &[("id", &client.id)]);
     let label = member.lines.iter().fold(name, |label, line| format!("{label}, {}", line.text));
@@ -290,7 +290,7 @@ fn sign(client: &ClientView, size: f64) -> Option<Group> {
 }
 
 /// The last notification of the client at `disc`. It travels there from its znode.
-fn event(member: &Member<'_>, disc: Point, znodes: &BTreeMap<String, Point>, size: f64) -> Option<Group> {
+fn event(member: &ListedClient<'_>, disc: Point, znodes: &BTreeMap<String, Point>, size: f64) -> Option<Group> {
     let (path, count) = member.activity.ties.iter().find_map(|(path, tie)| match tie {
         Tie::Notified(_, count) => Some((path, count)),
         Tie::Watches(_) | Tie::Fires | Tie::Requests | Tie::Refused => None,

@@ -2,7 +2,7 @@
 
 use super::marks::{self, Letter, Mark, Sign};
 use super::znode::{Presence, Znode};
-use super::{Line, names, signs};
+use super::{TreeLine, names, signs};
 use crate::action::Highlight;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
@@ -23,7 +23,7 @@ const PADLOCK: f64 = 0.85;
 
 /// How much is written in and beside a znode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Detail {
+pub(super) enum ZnodeDetail {
     Full,
     /// Without the names of kinds.
     Plain,
@@ -33,13 +33,13 @@ pub(super) enum Detail {
     Narrow,
 }
 
-type Words = (&'static str, String);
+type FaceWords = (&'static str, String);
 
 pub(super) struct Face<'a> {
     znode: &'a Znode,
     name: String,
     value: String,
-    pub notes: Vec<Words>,
+    pub notes: Vec<FaceWords>,
     pub marks: Vec<MarkFace<'a>>,
 }
 
@@ -47,19 +47,19 @@ pub(super) struct MarkFace<'a> {
     mark: &'a Mark,
     /// Those that have room.
     letters: &'a [Letter],
-    words: Vec<Words>,
+    words: Vec<FaceWords>,
 }
 
 impl<'a> Face<'a> {
-    pub fn new(znode: &'a Znode, detail: Detail) -> Face<'a> {
+    pub fn new(znode: &'a Znode, detail: ZnodeDetail) -> Face<'a> {
         let (name_room, room) = match detail {
-            Detail::Full => (11.0, 13.0),
-            Detail::Plain => (9.0, 9.0),
-            Detail::Brief => (7.0, 7.0),
-            Detail::Narrow => (4.5, 4.2),
+            ZnodeDetail::Full => (11.0, 13.0),
+            ZnodeDetail::Plain => (9.0, 9.0),
+            ZnodeDetail::Brief => (7.0, 7.0),
+            ZnodeDetail::Narrow => (4.5, 4.2),
         };
-        let has_value = detail != Detail::Narrow || znode.children == 0;
-        let notes = znode.notes.iter().filter(|note| detail == Detail::Full || !note.is_minor);
+        let has_value = detail != ZnodeDetail::Narrow || znode.children == 0;
+        let notes = znode.notes.iter().filter(|note| detail == ZnodeDetail::Full || !note.is_minor);
         let mut marks: Vec<_> = znode.marks.iter().map(|mark| MarkFace::new(mark, detail)).collect();
         // After the owner's words, a bare eye would seem to be about them.
         if let [owner, watch, ..] = &mut marks[..]
@@ -157,18 +157,18 @@ fn outline(group: &mut Group, kind: NodeKind, frame: Area, size: f64) {
 }
 
 impl<'a> MarkFace<'a> {
-    fn new(mark: &'a Mark, detail: Detail) -> MarkFace<'a> {
-        let most_letters = if detail == Detail::Narrow { 3 } else { 10 };
+    fn new(mark: &'a Mark, detail: ZnodeDetail) -> MarkFace<'a> {
+        let most_letters = if detail == ZnodeDetail::Narrow { 3 } else { 10 };
         let letters = &mark.clients[..mark.clients.len().min(most_letters)];
 
-        let long = |line: &Line| (line.class, line.text.clone());
-        let short = |line: &Line| (line.class, line.short.as_ref().unwrap_or(&line.text).clone());
+        let long = |line: &TreeLine| (line.class, line.text.clone());
+        let short = |line: &TreeLine| (line.class, line.short.as_ref().unwrap_or(&line.text).clone());
         let major = mark.words.iter().filter(|line| !line.is_minor);
-        let mut words: Vec<Words> = match detail {
-            Detail::Full | Detail::Plain => mark.words.iter().map(long).collect(),
-            Detail::Brief => major.map(short).collect(),
-            Detail::Narrow if mark.sign == Sign::Ended => Vec::new(),
-            Detail::Narrow => major.rev().take(1).map(short).collect(),
+        let mut words: Vec<FaceWords> = match detail {
+            ZnodeDetail::Full | ZnodeDetail::Plain => mark.words.iter().map(long).collect(),
+            ZnodeDetail::Brief => major.map(short).collect(),
+            ZnodeDetail::Narrow if mark.sign == Sign::Ended => Vec::new(),
+            ZnodeDetail::Narrow => major.rev().take(1).map(short).collect(),
         };
         if letters.len() < mark.clients.len() {
             words.insert(0, ("bold-text", format!("+{}", mark.clients.len() - letters.len())));

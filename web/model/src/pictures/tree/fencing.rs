@@ -1,9 +1,9 @@
 //! While two clients believe that they hold one lock: what a database would do with their fencing tokens. No database
 //! is simulated, so the picture says "would".
 
-use super::activity::Activity;
+use super::activity::ClientActivity;
 use super::clients::List;
-use super::{Facts, recipes};
+use super::{TreeFacts, recipes};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::Area;
 use crate::texts::{Key, Texts};
@@ -24,8 +24,8 @@ pub(super) struct Rivals {
 }
 
 impl Rivals {
-    pub fn among(facts: &Facts<'_>, activities: &[&Activity<'_>]) -> Option<Rivals> {
-        let holders = activities.iter().filter_map(|Activity { client, .. }| {
+    pub fn among(facts: &TreeFacts<'_>, activities: &[&ClientActivity<'_>]) -> Option<Rivals> {
+        let holders = activities.iter().filter_map(|ClientActivity { client, .. }| {
             let recipe = client.recipe.as_ref().filter(|_| !client.ended)?;
             let writes = matches!(recipe.kind, Kind::Lock | Kind::QueueLock | Kind::WriteLock | Kind::Election);
             Some((*client, &recipe.path, recipe.token.filter(|_| writes)?))

@@ -1,11 +1,11 @@
 //! The heading of a panel: whose tree it is, and what the picture leaves out.
 
 use super::activity::Tie;
-use super::face::Detail;
-use super::layout::Layout;
-use super::panel::Panel;
+use super::face::ZnodeDetail;
+use super::layout::TreeLayout;
+use super::panel::TreePanel;
 use super::replicas::Replica;
-use super::{Facts, LINE, Line};
+use super::{LINE, TreeFacts, TreeLine};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::pictures::colours::epoch_class;
@@ -13,10 +13,10 @@ use crate::texts::Key;
 use zebu_core::tree::NodeKind;
 
 /// The title, and as many notes as have room after it. The area has one row or more.
-pub(super) fn draw(facts: &Facts<'_>, replica: &Replica<'_>, notes: Vec<Line>, area: Area) -> Group {
+pub(super) fn draw(facts: &TreeFacts<'_>, replica: &Replica<'_>, notes: Vec<TreeLine>, area: Area) -> Group {
     let (texts, size, server) = (facts.scene.texts, facts.size, replica.server);
     let key = if area.width() > size * 30.0 { Key::StageZnodes } else { Key::ZnodesTitleShort };
-    let title = Line::new("bold-text", texts.fill(key, &[("id", &server.id)]));
+    let title = TreeLine::new("bold-text", texts.fill(key, &[("id", &server.id)]));
 
     let mut heading = Group::new("heading", "tree-heading").class(epoch_class(server.epoch));
     let mut at = point(area.left, area.top + size * LINE / 2.0);
@@ -34,17 +34,17 @@ pub(super) fn draw(facts: &Facts<'_>, replica: &Replica<'_>, notes: Vec<Line>, a
 }
 
 /// The notes of the only large panel, the most important first.
-pub(super) fn notes(facts: &Facts<'_>, panel: &Panel<'_>, layout: &Layout) -> Vec<Line> {
+pub(super) fn notes(facts: &TreeFacts<'_>, panel: &TreePanel<'_>, layout: &TreeLayout) -> Vec<TreeLine> {
     let (scene, texts, replica) = (&facts.scene, facts.scene.texts, &panel.replica);
-    let part = |key, shown: usize, all: usize| Line::new("", texts.fill(key, &[("n", &shown), ("all", &all)]));
+    let part = |key, shown: usize, all: usize| TreeLine::new("", texts.fill(key, &[("n", &shown), ("all", &all)]));
     let znodes =
         || layout.placed.iter().map(|placed| &panel.selection.znodes[placed.index]).filter(|znode| znode.exists());
     let mut notes = Vec::new();
     if let Some(down) = facts.named_servers().iter().find(|id| Replica::of(scene, **id).is_none()) {
-        notes.push(Line::new("alarm-text", texts.fill(Key::ZnodesInstead, &[("id", down)])));
+        notes.push(TreeLine::new("alarm-text", texts.fill(Key::ZnodesInstead, &[("id", down)])));
     }
     if !replica.is_whole && replica.branches.is_none() {
-        notes.push(Line::new("bold-text", texts.t(Key::ZnodesPartial)));
+        notes.push(TreeLine::new("bold-text", texts.t(Key::ZnodesPartial)));
     }
 
     let is_summary = layout.placed.iter().any(|placed| placed.hidden > 0 || placed.prefix.starts_with('…'));
@@ -54,9 +54,9 @@ pub(super) fn notes(facts: &Facts<'_>, panel: &Panel<'_>, layout: &Layout) -> Ve
     }
     match panel.selection.found {
         Some(0) if !replica.is_whole && search.is_none_or(|search| !search.is_complete) => {
-            notes.push(Line::new("alarm-text", texts.t(Key::ZnodesFoundNoneKnown)));
+            notes.push(TreeLine::new("alarm-text", texts.t(Key::ZnodesFoundNoneKnown)));
         }
-        Some(0) => notes.push(Line::new("alarm-text", texts.t(Key::ZnodesFoundNone))),
+        Some(0) => notes.push(TreeLine::new("alarm-text", texts.t(Key::ZnodesFoundNone))),
         Some(found) => notes.push(part(Key::ZnodesFound, znodes().filter(|znode| znode.is_found).count(), found)),
         None if is_summary || !replica.is_whole => {
             notes.push(part(Key::ZnodesShown, znodes().count(), replica.znode_count(scene)))
@@ -69,21 +69,21 @@ pub(super) fn notes(facts: &Facts<'_>, panel: &Panel<'_>, layout: &Layout) -> Ve
 
     notes.extend((replica.server.id != facts.newest.server.id).then(|| replica.status(scene, &facts.newest)));
     notes.extend(notifications(facts));
-    for shape in znodes().filter(|_| layout.detail != Detail::Full).filter_map(|znode| shape_text(znode.kind)) {
-        let note = Line::new("soft-text", texts.t(shape));
+    for shape in znodes().filter(|_| layout.detail != ZnodeDetail::Full).filter_map(|znode| shape_text(znode.kind)) {
+        let note = TreeLine::new("soft-text", texts.t(shape));
         notes.extend((!notes.contains(&note)).then_some(note));
     }
     notes
 }
 
 /// The sum of the notifications, if several clients have got some.
-fn notifications(facts: &Facts<'_>) -> Option<Line> {
+fn notifications(facts: &TreeFacts<'_>) -> Option<TreeLine> {
     let ties = facts.activities.iter().flat_map(|activity| &activity.ties);
     let counts = ties.filter_map(|(_, tie)| if let Tie::Notified(_, count) = tie { Some(count) } else { None });
     counts.clone().nth(1)?;
 
     let count: usize = counts.sum();
-    Some(Line::new("bold-text", facts.scene.texts.fill(Key::ZnodesNotifications, &[("n", &count)])))
+    Some(TreeLine::new("bold-text", facts.scene.texts.fill(Key::ZnodesNotifications, &[("n", &count)])))
 }
 
 /// Explains a shape if the znodes have no room for the names of their kinds.

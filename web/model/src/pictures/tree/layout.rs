@@ -2,7 +2,7 @@
 //! a leaf follow it, and further marks hang below it, like all that belongs to a parent. All lengths are in type sizes.
 
 use super::LINE;
-use super::face::{Detail, Face, HEIGHT, MarkFace};
+use super::face::{Face, HEIGHT, MarkFace, ZnodeDetail};
 use super::selection::Selection;
 use crate::drawing::{point, text};
 use crate::geometry::Area;
@@ -31,7 +31,7 @@ enum Omit {
 
 /// A znode with its place.
 #[derive(Clone)]
-pub(super) struct Placed {
+pub(super) struct PlacedZnode {
     /// Its position in the selection.
     pub index: usize,
     /// The position of the nearest drawn ancestor in the layout.
@@ -60,9 +60,9 @@ pub(super) struct Beside {
 }
 
 /// Znodes in rows and columns, from the upper left corner.
-pub(super) struct Layout {
-    pub placed: Vec<Placed>,
-    pub detail: Detail,
+pub(super) struct TreeLayout {
+    pub placed: Vec<PlacedZnode>,
+    pub detail: ZnodeDetail,
     pub width: f64,
     pub height: f64,
 }
@@ -70,7 +70,7 @@ pub(super) struct Layout {
 /// The sizes of the selected znodes with one amount of detail.
 pub(super) struct Measured<'a> {
     selection: &'a Selection,
-    detail: Detail,
+    detail: ZnodeDetail,
     widths: Vec<Widths>,
 }
 
@@ -83,7 +83,7 @@ struct Widths {
 }
 
 impl<'a> Measured<'a> {
-    pub fn new(selection: &'a Selection, detail: Detail) -> Measured<'a> {
+    pub fn new(selection: &'a Selection, detail: ZnodeDetail) -> Measured<'a> {
         let widths = selection.znodes.iter().map(|znode| {
             let face = Face::new(znode, detail);
             Widths {
@@ -97,7 +97,7 @@ impl<'a> Measured<'a> {
     }
 
     /// All wanted znodes, if they fit. A root with one child is the first thing to be left out.
-    pub fn whole(&self, room: (f64, f64), needs_root: bool) -> Option<Layout> {
+    pub fn whole(&self, room: (f64, f64), needs_root: bool) -> Option<TreeLayout> {
         let attempt = |omit| Some(self.arrange(&self.selection.wanted, omit, room.0)).filter(|one| one.fits(room));
         attempt(Omit::Nothing).or_else(|| attempt(if needs_root { Omit::Chains } else { Omit::ChainsAndRoot }))
     }
@@ -108,7 +108,7 @@ impl<'a> Measured<'a> {
     }
 
     /// The most important znodes that fit.
-    pub fn part(&self, room: (f64, f64)) -> Layout {
+    pub fn part(&self, room: (f64, f64)) -> TreeLayout {
         let (mut chosen, mut full_parents) = (Vec::new(), Vec::new());
         for index in &self.selection.wanted {
             let parent = self.selection.znodes[*index].parent;
@@ -126,11 +126,11 @@ impl<'a> Measured<'a> {
         self.arrange(&chosen, Omit::Chains, room.0)
     }
 
-    fn arrange(&self, chosen: &[usize], omit: Omit, room: f64) -> Layout {
+    fn arrange(&self, chosen: &[usize], omit: Omit, room: f64) -> TreeLayout {
         let mut placed = self.outline(chosen, omit);
         let width = self.set_columns(&mut placed, room);
         let height = set_rows(&mut placed);
-        Layout { placed, detail: self.detail, width, height }
+        TreeLayout { placed, detail: self.detail, width, height }
     }
 
     /// For each znode that leads to a chosen one: the number of such children, and of those that exist.
@@ -150,10 +150,10 @@ impl<'a> Measured<'a> {
     }
 
     /// The chosen znodes and the ancestors that connect them, still without their places.
-    fn outline(&self, chosen: &[usize], omit: Omit) -> Vec<Placed> {
+    fn outline(&self, chosen: &[usize], omit: Omit) -> Vec<PlacedZnode> {
         let znodes = &self.selection.znodes;
         let is_near = |index| chosen.iter().any(|other| *other == index || znodes[*other].parent == Some(index));
-        let (mut placed, mut nearest) = (Vec::<Placed>::new(), vec![None::<usize>; znodes.len()]);
+        let (mut placed, mut nearest) = (Vec::<PlacedZnode>::new(), vec![None::<usize>; znodes.len()]);
         for (index, (znode, branches)) in znodes.iter().zip(self.branches(chosen)).enumerate() {
             let Some((branches, existing)) = branches else { continue };
             let above = znode.parent.and_then(|parent| nearest[parent]);
@@ -174,7 +174,7 @@ impl<'a> Measured<'a> {
                 _ => "…/",
             };
             nearest[index] = Some(placed.len());
-            placed.push(Placed {
+            placed.push(PlacedZnode {
                 index,
                 above,
                 column: above.map_or(0, |above| placed[above].column + 1),
@@ -189,7 +189,7 @@ impl<'a> Measured<'a> {
     }
 
     /// Puts each znode to the right of its parent, and returns the width of all.
-    fn set_columns(&self, placed: &mut [Placed], room: f64) -> f64 {
+    fn set_columns(&self, placed: &mut [PlacedZnode], room: f64) -> f64 {
         let mut width: f64 = 0.0;
         for position in 0..placed.len() {
             let left = placed[position].above.map_or(0.0, |above| placed[above].right() + BRANCH);
@@ -201,23 +201,23 @@ impl<'a> Measured<'a> {
         width
     }
 
-    fn beside(&self, one: &Placed, room: f64) -> Beside {
+    fn beside(&self, one: &PlacedZnode, room: f64) -> Beside {
         if !one.is_leaf {
             return self.below(one, one.frame.width().max(BELOW_PARENT));
         }
 
         let after = self.after(one, room);
         // The names of kinds are compared, so they all stand on the same side.
-        if after.right > room && self.widths[one.index].owner.is_none() && self.detail != Detail::Full {
+        if after.right > room && self.widths[one.index].owner.is_none() && self.detail != ZnodeDetail::Full {
             return self.below(one, room);
         }
         after
     }
 
     /// Everything stands below the box, in lines of this width.
-    fn below(&self, one: &Placed, width: f64) -> Beside {
+    fn below(&self, one: &PlacedZnode, width: f64) -> Beside {
         let widths = &self.widths[one.index];
-        let mut flow = Flow::below(one, width);
+        let mut flow = LineFlow::below(one, width);
         let more = self.more(one, &mut flow);
         let notes = widths.notes.iter().map(|width| flow.place(*width, LINE)).collect();
         // An ephemeral znode has no children, but a client may ask for one.
@@ -229,19 +229,19 @@ impl<'a> Measured<'a> {
     }
 
     /// The notes follow the box, and then the marks.
-    fn after(&self, one: &Placed, room: f64) -> Beside {
+    fn after(&self, one: &PlacedZnode, room: f64) -> Beside {
         let widths = &self.widths[one.index];
-        let mut flow = Flow::after(one, room);
+        let mut flow = LineFlow::after(one, room);
         let more = self.more(one, &mut flow);
 
         // The line to an owner has to be level with its znode.
-        let put = if widths.owner.is_some() { Flow::append } else { Flow::place };
+        let put = if widths.owner.is_some() { LineFlow::append } else { LineFlow::place };
         let notes = widths.notes.iter().map(|width| put(&mut flow, *width, LINE)).collect();
         let marks = self.marks(widths, &mut flow);
         Beside { more, notes, marks, right: flow.right, bottom: flow.line.bottom }
     }
 
-    fn more(&self, one: &Placed, flow: &mut Flow) -> Option<Area> {
+    fn more(&self, one: &PlacedZnode, flow: &mut LineFlow) -> Option<Area> {
         if !self.selection.can_unfold {
             return None;
         }
@@ -250,11 +250,11 @@ impl<'a> Measured<'a> {
     }
 
     /// A mark that follows other words would seem to be about them. So it hangs below the box, unless room is short.
-    fn marks(&self, widths: &Widths, flow: &mut Flow) -> Vec<Area> {
+    fn marks(&self, widths: &Widths, flow: &mut LineFlow) -> Vec<Area> {
         let mut marks = Vec::new();
         for width in &widths.marks {
             let is_level = widths.owner.is_some_and(|owner| marks.len() <= owner);
-            let can_follow = flow.has_room(*width, HEIGHT) && (flow.is_at_start() || self.detail >= Detail::Brief);
+            let can_follow = flow.has_room(*width, HEIGHT) && (flow.is_at_start() || self.detail >= ZnodeDetail::Brief);
             if !is_level && !can_follow {
                 flow.begin_line(0.0, HEIGHT);
             }
@@ -265,7 +265,7 @@ impl<'a> Measured<'a> {
 }
 
 /// Puts things into lines, like words.
-struct Flow {
+struct LineFlow {
     /// Where lines begin, and where they should end.
     start: f64,
     end: f64,
@@ -276,16 +276,16 @@ struct Flow {
     right: f64,
 }
 
-impl Flow {
-    fn after(one: &Placed, end: f64) -> Flow {
+impl LineFlow {
+    fn after(one: &PlacedZnode, end: f64) -> LineFlow {
         let start = one.frame.width() + GAP;
         let line = Area::new(start, -HEIGHT / 2.0, 0.0, HEIGHT);
-        Flow { start, end, line, line_start: start, right: one.frame.width() }
+        LineFlow { start, end, line, line_start: start, right: one.frame.width() }
     }
 
     /// No line has begun yet.
-    fn below(one: &Placed, end: f64) -> Flow {
-        Flow {
+    fn below(one: &PlacedZnode, end: f64) -> LineFlow {
+        LineFlow {
             start: 0.0,
             end,
             line: Area::new(0.0, HEIGHT / 2.0, 0.0, 0.0),
@@ -325,7 +325,7 @@ impl Flow {
 
 /// The rows of a znode and its descendants.
 #[derive(Clone, Copy, Default)]
-struct Rows {
+struct SubtreeRows {
     height: f64,
     /// From their top to the middle of the znode, and to the top of its first child's rows.
     middle: f64,
@@ -333,8 +333,8 @@ struct Rows {
 }
 
 /// Gives each leaf a row, and puts a parent in the middle of its children. Returns the height of all.
-fn set_rows(placed: &mut [Placed]) -> f64 {
-    let mut rows = vec![Rows::default(); placed.len()];
+fn set_rows(placed: &mut [PlacedZnode]) -> f64 {
+    let mut rows = vec![SubtreeRows::default(); placed.len()];
     for position in (0..placed.len()).rev() {
         let (mut stacked, mut first, mut last) = (0.0, None, 0.0);
         let column = placed[position].column;
@@ -349,7 +349,7 @@ fn set_rows(placed: &mut [Placed]) -> f64 {
         let middle = between.max((HEIGHT + ROW_GAP) / 2.0);
         let children_top = middle - between;
         let height = (children_top + stacked).max(middle + placed[position].beside.bottom + ROW_GAP / 2.0);
-        rows[position] = Rows { height, middle, children_top };
+        rows[position] = SubtreeRows { height, middle, children_top };
     }
 
     let mut next_top = vec![0.0; placed.len()];
@@ -364,14 +364,14 @@ fn set_rows(placed: &mut [Placed]) -> f64 {
     rows.first().map_or(0.0, |root| root.height)
 }
 
-impl Placed {
+impl PlacedZnode {
     /// The right edge of its box and of all that belongs to it.
     fn right(&self) -> f64 {
         self.frame.left + self.beside.right
     }
 }
 
-impl Layout {
+impl TreeLayout {
     fn fits(&self, room: (f64, f64)) -> bool {
         self.width <= room.0 && self.height <= room.1
     }

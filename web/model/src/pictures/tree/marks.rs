@@ -1,7 +1,7 @@
 //! What the clients have to do with one znode. Each mark is a sign, the letters of its clients, and a few words.
 
-use super::activity::{Activity, Tie};
-use super::{Facts, Line, Scale, names, recipes, sessions};
+use super::activity::{ClientActivity, Tie};
+use super::{TreeFacts, TreeLine, TreeScale, names, recipes, sessions};
 use crate::texts::Key;
 use std::cmp::Reverse;
 use zebu_core::collections::order;
@@ -32,7 +32,7 @@ pub(super) struct Mark {
     /// Clients with the same sign and words share a mark. There is at least one.
     pub clients: Vec<Letter>,
     /// Where room is short, only the last ones are written.
-    pub words: Vec<Line>,
+    pub words: Vec<TreeLine>,
 }
 
 /// A client in a mark.
@@ -44,7 +44,7 @@ pub(super) struct Letter {
 }
 
 impl Mark {
-    fn new(sign: Sign, client: &ClientView, words: Vec<Line>) -> Mark {
+    fn new(sign: Sign, client: &ClientView, words: Vec<TreeLine>) -> Mark {
         let letter = Letter { id: client.id, is_away: client.cut || !client.connected, has_ended: client.ended };
         Mark { sign, clients: vec![letter], words }
     }
@@ -66,7 +66,7 @@ pub(super) struct Marked<'a> {
 }
 
 /// The marks of a znode: its owner, and then the watches and requests of `activities`.
-pub(super) fn of(facts: &Facts<'_>, activities: &[&Activity<'_>], znode: &Marked<'_>) -> Vec<Mark> {
+pub(super) fn of(facts: &TreeFacts<'_>, activities: &[&ClientActivity<'_>], znode: &Marked<'_>) -> Vec<Mark> {
     let mut ties = Vec::new();
     for activity in activities {
         let own = activity.ties.iter().filter(|(path, _)| *path == znode.path).map(|(_, tie)| *tie);
@@ -87,7 +87,7 @@ pub(super) fn of(facts: &Facts<'_>, activities: &[&Activity<'_>], znode: &Marked
 }
 
 /// Whether another mark of this client, or its caption, says enough.
-fn is_implied(activity: &Activity<'_>, znode: &Marked<'_>, tie: Tie) -> bool {
+fn is_implied(activity: &ClientActivity<'_>, znode: &Marked<'_>, tie: Tie) -> bool {
     let is_owner = znode.owner == Some(activity.client.id);
     match tie {
         // The znode with its number is gone.
@@ -112,13 +112,13 @@ fn rank(tie: Tie) -> (u8, Reverse<usize>) {
     }
 }
 
-fn owner(facts: &Facts<'_>, znode: &Marked<'_>) -> Option<Mark> {
+fn owner(facts: &TreeFacts<'_>, znode: &Marked<'_>) -> Option<Mark> {
     let NodeKind::Ephemeral(session) = znode.kind else { return None };
     let texts = facts.scene.texts;
     let client = facts.scene.view.clients.iter().find(|client| Some(client.id) == znode.owner)?;
     if !znode.exists {
         let ending = texts.t(sessions::ending(facts, session)?);
-        return Some(Mark::new(Sign::Ended, client, vec![Line::new("alarm-text", ending)]));
+        return Some(Mark::new(Sign::Ended, client, vec![TreeLine::new("alarm-text", ending)]));
     }
 
     let countdown = sessions::countdown(&facts.scene, &facts.newest, client, session);
@@ -127,10 +127,10 @@ fn owner(facts: &Facts<'_>, znode: &Marked<'_>) -> Option<Mark> {
         let seconds = format!("{:.1}", countdown.seconds);
         // A bare time beside the holder of a lock would seem to be that of the lock.
         let long = texts.fill(Key::ZnodesSessionLeft, &[("n", &seconds)]);
-        words.push(Line::new("alarm-text", long).or(texts.fill(Key::ZnodesTimeLeft, &[("seconds", &seconds)])));
-    } else if words.is_empty() && facts.scale == Scale::Part && !facts.scene.is_asking {
+        words.push(TreeLine::new("alarm-text", long).or(texts.fill(Key::ZnodesTimeLeft, &[("seconds", &seconds)])));
+    } else if words.is_empty() && facts.scale == TreeScale::Part && !facts.scene.is_asking {
         // The stage doesn't name the kinds of znodes.
-        words.push(Line::new("soft-text", texts.fill(Key::ZnodesEndsWith, &[("id", &client.id)])).minor());
+        words.push(TreeLine::new("soft-text", texts.fill(Key::ZnodesEndsWith, &[("id", &client.id)])).minor());
     }
 
     let holds = znode.is_held && client.recipe.as_ref().is_some_and(|recipe| recipe.token.is_some());
@@ -138,7 +138,7 @@ fn owner(facts: &Facts<'_>, znode: &Marked<'_>) -> Option<Mark> {
 }
 
 /// Whether the owner of this znode holds a lock or an office by it, or for whom it waits.
-pub(super) fn role(facts: &Facts<'_>, client: &ClientView, path: &str) -> Option<Line> {
+pub(super) fn role(facts: &TreeFacts<'_>, client: &ClientView, path: &str) -> Option<TreeLine> {
     let recipe = client.recipe.as_ref()?;
     let own = match recipe.kind {
         Kind::Lock | Kind::Election => recipe.path.clone(),
@@ -153,7 +153,7 @@ pub(super) fn role(facts: &Facts<'_>, client: &ClientView, path: &str) -> Option
         // The znode says who has the lock, even if its client can't be sure.
         State::Holding | State::Unsure => {
             let key = if recipe.kind == Kind::Election { Key::ZnodesDoesMaster } else { Key::ZnodesDoesHolds };
-            Some(Line::new("good-text", facts.scene.texts.t(key)))
+            Some(TreeLine::new("good-text", facts.scene.texts.t(key)))
         }
         State::Waiting => Some(recipes::waiting(&facts.scene, facts.newest.tree, recipe)),
         _ => None,
@@ -161,28 +161,34 @@ pub(super) fn role(facts: &Facts<'_>, client: &ClientView, path: &str) -> Option
 }
 
 /// With `has_counts`, even a single notification has its number, so that the numbers add up.
-fn of_tie(facts: &Facts<'_>, activity: &Activity<'_>, znode: &Marked<'_>, tie: Tie, has_counts: bool) -> Mark {
+fn of_tie(
+    facts: &TreeFacts<'_>,
+    activity: &ClientActivity<'_>,
+    znode: &Marked<'_>,
+    tie: Tie,
+    has_counts: bool,
+) -> Mark {
     let texts = facts.scene.texts;
     let (sign, words) = match tie {
         Tie::Watches(kind) => (Sign::Watch(kind), Some(watch_words(facts, activity.client, znode, kind))),
-        Tie::Fires => (Sign::Fired, Some(Line::new("bold-text", texts.t(Key::ZnodesWatchFires)))),
+        Tie::Fires => (Sign::Fired, Some(TreeLine::new("bold-text", texts.t(Key::ZnodesWatchFires)))),
         Tie::Notified(_, count) if has_counts => {
-            let words = Line::new("", texts.fill(Key::ZnodesNotifiedTimes, &[("n", &count)]));
+            let words = TreeLine::new("", texts.fill(Key::ZnodesNotifiedTimes, &[("n", &count)]));
             (Sign::Fired, Some(words.or(format!("{count}×"))))
         }
         Tie::Notified(kind, _) => (Sign::Fired, Some(notified_words(facts, znode, kind))),
-        Tie::Refused => (Sign::Refused, Some(Line::new("alarm-text", texts.t(Key::ZnodesRefused)))),
+        Tie::Refused => (Sign::Refused, Some(TreeLine::new("alarm-text", texts.t(Key::ZnodesRefused)))),
         Tie::Requests => {
             let operation = activity.request.as_ref().and_then(|request| request.asked.operation());
-            let asked = operation.map(|operation| Line::new("soft-text", operation.name().into()));
+            let asked = operation.map(|operation| TreeLine::new("soft-text", operation.name().into()));
             let number = activity.client.recipe.as_ref().and_then(|recipe| recipes::number(&facts.scene, recipe));
-            (Sign::Request, asked.or(number.map(Line::minor)))
+            (Sign::Request, asked.or(number.map(TreeLine::minor)))
         }
     };
     Mark::new(sign, activity.client, Vec::from_iter(words))
 }
 
-fn watch_words(facts: &Facts<'_>, client: &ClientView, znode: &Marked<'_>, kind: WatchType) -> Line {
+fn watch_words(facts: &TreeFacts<'_>, client: &ClientView, znode: &Marked<'_>, kind: WatchType) -> TreeLine {
     // Without a queue, a client that waits has no znode of its own which could say so.
     if let Some(recipe) = &client.recipe
         && matches!((recipe.kind, recipe.state), (Kind::Lock | Kind::Election, State::Waiting))
@@ -191,12 +197,12 @@ fn watch_words(facts: &Facts<'_>, client: &ClientView, znode: &Marked<'_>, kind:
     {
         let [long, short] =
             [Key::ZnodesWatchingFor, Key::ZnodesWaitingFor].map(|key| facts.scene.texts.fill(key, &[("id", &holder)]));
-        return Line::new("", long).or(short);
+        return TreeLine::new("", long).or(short);
     }
-    Line::new("soft-text", facts.scene.texts.t(watch_text(kind))).minor()
+    TreeLine::new("soft-text", facts.scene.texts.t(watch_text(kind))).minor()
 }
 
-fn notified_words(facts: &Facts<'_>, znode: &Marked<'_>, kind: EventKind) -> Line {
+fn notified_words(facts: &TreeFacts<'_>, znode: &Marked<'_>, kind: EventKind) -> TreeLine {
     let texts = facts.scene.texts;
     let key = match kind {
         EventKind::Created => Key::ZnodesNotifiedCreated,
@@ -206,7 +212,7 @@ fn notified_words(facts: &Facts<'_>, znode: &Marked<'_>, kind: EventKind) -> Lin
         EventKind::DataChanged => Key::ZnodesNotifiedChanged,
         EventKind::ChildrenChanged => Key::ZnodesNotifiedChildren,
     };
-    Line::new("", texts.t(key)).or(texts.t(Key::ZnodesNotified))
+    TreeLine::new("", texts.t(key)).or(texts.t(Key::ZnodesNotified))
 }
 
 /// The key of the name of a kind of watch.

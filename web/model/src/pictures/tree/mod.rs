@@ -31,9 +31,9 @@ use crate::drawing::{Group, point, text};
 use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::texts::Key;
-use activity::Activity;
-use overview::Overview;
-use panel::{Fit, Panel};
+use activity::ClientActivity;
+use overview::TreeOverview;
+use panel::{Fit, TreePanel};
 use replicas::Replica;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
@@ -57,7 +57,7 @@ const MAX_LAGGING: usize = 10;
 
 pub(super) fn draw(scene: &Scene<'_>) -> Group {
     let mut root = Group::new(View::Tree.name(), "");
-    let Some(facts) = Facts::new(scene, Scale::Enlarged) else {
+    let Some(facts) = TreeFacts::new(scene, TreeScale::Enlarged) else {
         return scene.sentence(View::Tree, &scene.texts.t(Key::ZnodesNone));
     };
 
@@ -73,7 +73,7 @@ pub(super) fn draw(scene: &Scene<'_>) -> Group {
 }
 
 /// One large tree with all clients, and a small one for each server.
-fn single(facts: &Facts<'_>, replica: Replica<'_>) -> Vec<Group> {
+fn single(facts: &TreeFacts<'_>, replica: Replica<'_>) -> Vec<Group> {
     let servers: Vec<_> = facts.scene.view.servers.iter().filter(|_| facts.scene.shows_replicas).collect();
     let (mut area, side) = facts.areas(!servers.is_empty());
     let is_searching = facts.scene.options.tree.search.is_some();
@@ -86,15 +86,15 @@ fn single(facts: &Facts<'_>, replica: Replica<'_>) -> Vec<Group> {
         top.right = top.right.min(facts.scene.size.0 - MARGIN - TOOLBAR.0);
     }
 
-    let panel = Panel::new(facts, replica, &Vec::from_iter(&facts.activities), body);
+    let panel = TreePanel::new(facts, replica, &Vec::from_iter(&facts.activities), body);
     let (contents, layout) = panel.draw(Fit::best(facts, std::slice::from_ref(&panel)));
     let heading = heading::draw(facts, &replica, heading::notes(facts, &panel, &layout), top);
-    let overview = Overview { facts, selection: &panel.selection, layout: &layout, chosen: replica.server.id };
+    let overview = TreeOverview { facts, selection: &panel.selection, layout: &layout, chosen: replica.server.id };
     vec![card("large", area, heading, contents), overview.draw(&servers, side)]
 }
 
 /// Trees of equal size, each with its server's clients. `None` unless there are several and all have room.
-fn side_by_side(facts: &Facts<'_>, replicas: &[Replica<'_>]) -> Option<Vec<Group>> {
+fn side_by_side(facts: &TreeFacts<'_>, replicas: &[Replica<'_>]) -> Option<Vec<Group>> {
     let (scene, first) = (&facts.scene, replicas.first()?.server.id);
     let is_large = |id: &ServerId| replicas.iter().any(|replica| replica.server.id == *id);
     let others: Vec<_> = scene.view.servers.iter().filter(|server| !is_large(&server.id)).collect();
@@ -107,17 +107,17 @@ fn side_by_side(facts: &Facts<'_>, replicas: &[Replica<'_>]) -> Option<Vec<Group
         return None;
     }
 
-    let home = |activity: &Activity<'_>| activity.client.server.filter(is_large).unwrap_or(first);
+    let home = |activity: &ClientActivity<'_>| activity.client.server.filter(is_large).unwrap_or(first);
     let area =
         |position: usize| Area::new(whole.left + position as f64 * step, whole.top, step - MARGIN, whole.height());
     let rows = if step < facts.size * 15.0 { 2.0 } else { 1.0 };
     let mut panels = Vec::new();
     for (position, replica) in replicas.iter().enumerate() {
         let own: Vec<_> = facts.activities.iter().filter(|activity| home(activity) == replica.server.id).collect();
-        panels.push(Panel::new(facts, *replica, &own, facts.heading_and_body(area(position), rows).1));
+        panels.push(TreePanel::new(facts, *replica, &own, facts.heading_and_body(area(position), rows).1));
     }
 
-    Panel::align(&mut panels);
+    TreePanel::align(&mut panels);
     let fit = Fit::best(facts, &panels);
     if fit.detail.is_none() || panels.iter().any(|panel| panel.clients.count() < panel.members) {
         return None;
@@ -130,7 +130,7 @@ fn side_by_side(facts: &Facts<'_>, replicas: &[Replica<'_>]) -> Option<Vec<Group
         let heading = heading::draw(facts, &panel.replica, vec![panel.replica.status(scene, &facts.newest)], top);
         groups.push(card(&panel.replica.server.id.to_string(), area(position), heading, contents));
         if position + 1 == panels.len() {
-            let overview = Overview { facts, selection: &panel.selection, layout: &layout, chosen: first };
+            let overview = TreeOverview { facts, selection: &panel.selection, layout: &layout, chosen: first };
             groups.push(overview.draw(&others, side));
         }
     }
@@ -160,19 +160,19 @@ fn contains(outer: Area, inner: Area) -> bool {
 
 /// How much room the tree has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Scale {
+enum TreeScale {
     /// On the stage, whose other parts show the requests and how the servers differ.
     Part,
     Enlarged,
 }
 
 /// What all parts of the picture need to know.
-struct Facts<'a> {
+struct TreeFacts<'a> {
     scene: Scene<'a>,
-    scale: Scale,
+    scale: TreeScale,
     newest: Replica<'a>,
     /// The clients, the most important first.
-    activities: Vec<Activity<'a>>,
+    activities: Vec<ClientActivity<'a>>,
     /// Znodes in which some server differs from the newest.
     lagging: Vec<&'a str>,
     /// The znodes of real applications that hold a lock or lead.
@@ -181,21 +181,21 @@ struct Facts<'a> {
     size: f64,
 }
 
-impl<'a> Facts<'a> {
+impl<'a> TreeFacts<'a> {
     /// `None` if no server runs.
-    fn new(scene: &Scene<'a>, scale: Scale) -> Option<Facts<'a>> {
+    fn new(scene: &Scene<'a>, scale: TreeScale) -> Option<TreeFacts<'a>> {
         let newest = Replica::newest(scene)?;
-        let mut activities = Activity::all(scene, &newest, scale);
-        order::sort_by_key(&mut activities, |Activity { client, ties, .. }| {
+        let mut activities = ClientActivity::all(scene, &newest, scale);
+        order::sort_by_key(&mut activities, |ClientActivity { client, ties, .. }| {
             (scene.highlight.fades_client(client.id), recipes::held(client).is_none(), ties.is_empty(), client.ended)
         });
 
         let slowest = Replica::all(scene).into_iter().min_by_key(|replica| replica.server.committed)?;
         let lagging = match scale {
-            Scale::Part => Vec::new(),
-            Scale::Enlarged => slowest.differences(&newest, MAX_LAGGING),
+            TreeScale::Part => Vec::new(),
+            TreeScale::Enlarged => slowest.differences(&newest, MAX_LAGGING),
         };
-        Some(Facts {
+        Some(TreeFacts {
             scene: *scene,
             scale,
             newest,
@@ -254,7 +254,7 @@ impl<'a> Facts<'a> {
 
 /// A line of text with its style.
 #[derive(Clone, Debug, PartialEq)]
-struct Line {
+struct TreeLine {
     class: &'static str,
     text: String,
     /// Replaces the text where that has no room.
@@ -263,17 +263,17 @@ struct Line {
     is_minor: bool,
 }
 
-impl Line {
-    fn new(class: &'static str, text: String) -> Line {
-        Line { class, text, short: None, is_minor: false }
+impl TreeLine {
+    fn new(class: &'static str, text: String) -> TreeLine {
+        TreeLine { class, text, short: None, is_minor: false }
     }
 
-    fn or(self, short: String) -> Line {
-        Line { short: Some(short), ..self }
+    fn or(self, short: String) -> TreeLine {
+        TreeLine { short: Some(short), ..self }
     }
 
-    fn minor(self) -> Line {
-        Line { is_minor: true, ..self }
+    fn minor(self) -> TreeLine {
+        TreeLine { is_minor: true, ..self }
     }
 
     fn fit(&self, size: f64, room: f64) -> String {

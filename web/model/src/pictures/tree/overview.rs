@@ -1,9 +1,9 @@
 //! The small trees of the servers. They have the form of the large one, so that a difference stands out.
 
-use super::layout::{Layout, Placed};
+use super::layout::{PlacedZnode, TreeLayout};
 use super::replicas::Replica;
 use super::selection::Selection;
-use super::{Facts, Line};
+use super::{TreeFacts, TreeLine};
 use crate::action::TreeAction;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::Area;
@@ -15,15 +15,15 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::view::ServerView;
 use zebu_core::stream::Presence;
 
-pub(super) struct Overview<'a> {
-    pub facts: &'a Facts<'a>,
+pub(super) struct TreeOverview<'a> {
+    pub facts: &'a TreeFacts<'a>,
     pub selection: &'a Selection,
-    pub layout: &'a Layout,
+    pub layout: &'a TreeLayout,
     /// The server whose tree is large.
     pub chosen: ServerId,
 }
 
-impl Overview<'_> {
+impl TreeOverview<'_> {
     /// A card for each server, in a column or in a row.
     pub fn draw(&self, servers: &[&ServerView], area: Area) -> Group {
         let (count, size) = (servers.len() as f64, self.facts.size);
@@ -51,9 +51,9 @@ impl Overview<'_> {
             (Some(replica), _) if replica.is_whole || scene.world.leader() == Some(server.id) => {
                 replica.status(scene, &self.facts.newest)
             }
-            _ if is_down => Line::new("alarm-text", scene.texts.t(Key::ZnodesDown)),
-            (_, Presence::Unknown(_)) => Line::new("soft-text", scene.texts.t(Key::ServerUnknown)),
-            _ => Line::new("soft-text", scene.texts.t(state_key(server.state))),
+            _ if is_down => TreeLine::new("alarm-text", scene.texts.t(Key::ZnodesDown)),
+            (_, Presence::Unknown(_)) => TreeLine::new("soft-text", scene.texts.t(Key::ServerUnknown)),
+            _ => TreeLine::new("soft-text", scene.texts.t(state_key(server.state))),
         };
         let label = scene.texts.fill(Key::ZnodesChoose, &[("id", &server.id), ("status", &status.text)]);
         let newest = &self.facts.newest;
@@ -104,12 +104,12 @@ impl Overview<'_> {
 
     /// A znode that the server lacks is a ring, and one that differs is a square.
     fn add_tree(&self, card: &mut Group, replica: &Replica<'_>, area: Area) {
-        let Layout { placed, height, .. } = self.layout;
+        let TreeLayout { placed, height, .. } = self.layout;
         let columns = placed.iter().map(|one| one.column + 1).max().unwrap_or(1);
         let leaves = placed.iter().filter(|one| one.is_leaf).count().max(1);
         let step = area.width() / columns as f64;
         let radius = (self.facts.size * 0.3).min(step * 0.33).min(area.height() / leaves as f64 * 0.4).max(1.5);
-        let place = |one: &Placed| {
+        let place = |one: &PlacedZnode| {
             point(
                 area.left + (one.column as f64 + 0.5) * step,
                 area.top + one.frame.middle().y / height * area.height(),

@@ -1,7 +1,7 @@
 //! Draws a layout: branches, znodes, values and marks. The stage and the enlarged view differ only in what they pass in.
 
 use super::face::Face;
-use super::layout::{Layout, Placed};
+use super::layout::{PlacedZnode, TreeLayout};
 use super::replicas::Replica;
 use super::selection::Selection;
 use super::znode::Znode;
@@ -22,7 +22,7 @@ pub(super) struct Painter<'a> {
     pub scene: &'a Scene<'a>,
     pub replica: &'a Replica<'a>,
     pub selection: &'a Selection,
-    pub layout: &'a Layout,
+    pub layout: &'a TreeLayout,
     /// Where the upper left corner of the layout is.
     pub origin: Point,
     pub size: f64,
@@ -77,15 +77,15 @@ impl Painter<'_> {
         self.layout.placed.iter().map(place).collect()
     }
 
-    fn znode(&self, placed: &Placed) -> &Znode {
+    fn znode(&self, placed: &PlacedZnode) -> &Znode {
         &self.selection.znodes[placed.index]
     }
 
-    fn frame(&self, placed: &Placed) -> Area {
+    fn frame(&self, placed: &PlacedZnode) -> Area {
         self.scaled(self.origin, placed.frame)
     }
 
-    fn left_end(&self, placed: &Placed) -> Point {
+    fn left_end(&self, placed: &PlacedZnode) -> Point {
         let frame = self.frame(placed);
         point(frame.left, frame.middle().y)
     }
@@ -104,7 +104,7 @@ impl Painter<'_> {
     }
 
     /// The line from the parent. It ends in a dot at the edge of the window if the znode is outside.
-    fn branch(&self, child: &Placed) -> Group {
+    fn branch(&self, child: &PlacedZnode) -> Group {
         let mut branch = Group::new(&self.znode(child).path, "");
         let to = self.window.nearest(self.left_end(child));
         let is_visible = self.is_visible(self.frame(child));
@@ -128,7 +128,7 @@ impl Painter<'_> {
         branch
     }
 
-    fn token(&self, face: &Face<'_>, placed: &Placed) -> Option<Group> {
+    fn token(&self, face: &Face<'_>, placed: &PlacedZnode) -> Option<Group> {
         let znode = self.znode(placed);
         let zxid = znode.written?;
         // Only a token with a new key travels.
@@ -136,7 +136,7 @@ impl Painter<'_> {
         face.token(&key, zxid, self.frame(placed), self.size)
     }
 
-    fn notes_and_marks(&self, face: &Face<'_>, placed: &Placed) -> Group {
+    fn notes_and_marks(&self, face: &Face<'_>, placed: &PlacedZnode) -> Group {
         let origin = self.left_end(placed);
         let mut group = Group::new(&self.znode(placed).path, "znode-marks").at(origin);
         let start = |area: &Area| point(area.left * self.size, area.middle().y * self.size);
@@ -156,7 +156,7 @@ impl Painter<'_> {
     }
 
     /// The button for the children that are not drawn.
-    fn more(&self, placed: &Placed) -> Option<Group> {
+    fn more(&self, placed: &PlacedZnode) -> Option<Group> {
         let area = self.scaled(self.left_end(placed), placed.beside.more?);
         if !self.is_visible(area) {
             return None;

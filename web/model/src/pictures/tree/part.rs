@@ -1,11 +1,11 @@
 //! The tree as a part of the stage: the znodes that the story is about, with their owners and watches.
 
-use super::face::{Detail, HEIGHT};
-use super::layout::{Layout, Measured};
+use super::face::{HEIGHT, ZnodeDetail};
+use super::layout::{Measured, TreeLayout};
 use super::painter::Painter;
 use super::replicas::Replica;
 use super::selection::Selection;
-use super::{Facts, Scale, activity, names};
+use super::{TreeFacts, TreeScale, activity, names};
 use crate::drawing::{Group, point};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
@@ -20,7 +20,7 @@ pub(in crate::pictures) const ROW: f64 = HEIGHT + 0.3;
 const SMALLER: f64 = 0.84;
 
 /// What the stage asks for.
-pub(in crate::pictures) struct Part<'a> {
+pub(in crate::pictures) struct TreePart<'a> {
     pub server: ServerId,
     /// The znode that matters most.
     pub subject: Option<&'a str>,
@@ -40,12 +40,12 @@ pub(in crate::pictures) struct Drawn {
     pub area: Area,
 }
 
-impl Part<'_> {
+impl TreePart<'_> {
     /// `None` if the server's tree is not known.
     pub fn draw(&self, scene: &Scene<'_>) -> Option<Drawn> {
         // What was read on demand belongs to the enlarged view, and may be older than the logs.
         let scene = &Scene { branches: None, ..*scene };
-        let facts = Facts::new(scene, Scale::Part)?;
+        let facts = TreeFacts::new(scene, TreeScale::Part)?;
         let replica = Replica::of(scene, self.server)?;
         let selection = Selection::for_part(&facts, &replica, self.subject);
 
@@ -72,11 +72,11 @@ impl Part<'_> {
     }
 
     /// The layout and its type size. Words at the znodes of the story matter more than further znodes.
-    fn fit(&self, selection: &Selection, smallest: f64) -> (Layout, f64) {
+    fn fit(&self, selection: &Selection, smallest: f64) -> (TreeLayout, f64) {
         let sizes = [self.size, (self.size * SMALLER).floor().max(smallest)];
         let room = |size: f64| (self.area.width() / size, self.area.height() / size);
 
-        let plain = Measured::new(selection, Detail::Plain);
+        let plain = Measured::new(selection, ZnodeDetail::Plain);
         for size in sizes {
             if let Some(layout) = plain.whole(room(size), true) {
                 return (layout, size);
@@ -87,8 +87,8 @@ impl Part<'_> {
         }
 
         let [_, size] = sizes;
-        let brief = Measured::new(selection, Detail::Brief);
-        let narrow = Measured::new(selection, Detail::Narrow);
+        let brief = Measured::new(selection, ZnodeDetail::Brief);
+        let narrow = Measured::new(selection, ZnodeDetail::Narrow);
         if !brief.has_room_for_story(room(size)) && narrow.has_room_for_story(room(size)) {
             return (narrow.part(room(size)), size);
         }

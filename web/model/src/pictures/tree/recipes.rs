@@ -1,7 +1,7 @@
 //! What znodes and clients mean in a recipe. Only a client's recipe says what a znode is for, never its name.
 
 use super::replicas::Replica;
-use super::{Line, names};
+use super::{TreeLine, names};
 use crate::pictures::Scene;
 use crate::texts::Key;
 use zebu_core::recipe::{Kind, RecipeView, State};
@@ -38,16 +38,16 @@ pub(in crate::pictures) fn belief(scene: &Scene<'_>, client: &ClientView) -> Opt
 }
 
 /// What a znode is for.
-pub(super) fn purpose(scene: &Scene<'_>, tree: &Tree, path: &str) -> Option<Line> {
+pub(super) fn purpose(scene: &Scene<'_>, tree: &Tree, path: &str) -> Option<TreeLine> {
     let mut recipes = scene.view.clients.iter().filter_map(|client| client.recipe.as_ref());
     recipes.find_map(
         |recipe| if recipe.path == path { subject(scene, tree, recipe) } else { item(scene, tree, recipe, path) },
     )
 }
 
-fn subject(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView) -> Option<Line> {
-    let state = |class, key| Some(Line::new(class, scene.texts.t(key)));
-    let title = |key| Some(Line::new("soft-text", scene.texts.t(key)).minor());
+fn subject(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView) -> Option<TreeLine> {
+    let state = |class, key| Some(TreeLine::new(class, scene.texts.t(key)));
+    let title = |key| Some(TreeLine::new("soft-text", scene.texts.t(key)).minor());
     let (node, is_over) = (tree.get(&recipe.path), matches!(recipe.state, State::Over | State::Failed));
     match recipe.kind {
         Kind::Barrier if node.is_none() => state("good-text", Key::ZnodesBarrierOpen),
@@ -74,16 +74,15 @@ fn subject(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView) -> Option<Line> 
 }
 
 /// Who has taken an element of a queue.
-fn item(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView, path: &str) -> Option<Line> {
+fn item(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView, path: &str) -> Option<TreeLine> {
     let is_queue = matches!(recipe.kind, Kind::Producer | Kind::Consumer);
     if !is_queue || names::parent(path)? != names::child(&recipe.path, "items") || !tree.exists(path) {
         return None;
     }
     Some(match owner(scene, tree, &names::child(&names::child(&recipe.path, "taken"), names::name(path))) {
-        Some(client) => {
-            Line::new("good-text", scene.texts.fill(Key::ZnodesItemTaken, &[("id", &client)])).or(client.to_string())
-        }
-        None => Line::new("soft-text", scene.texts.t(Key::ZnodesItemFree)),
+        Some(client) => TreeLine::new("good-text", scene.texts.fill(Key::ZnodesItemTaken, &[("id", &client)]))
+            .or(client.to_string()),
+        None => TreeLine::new("soft-text", scene.texts.t(Key::ZnodesItemFree)),
     })
 }
 
@@ -94,9 +93,9 @@ pub(super) fn is_claim(scene: &Scene<'_>, path: &str) -> bool {
 }
 
 /// What a client does in its recipe.
-pub(super) fn doing(scene: &Scene<'_>, tree: &Tree, client: &ClientView, recipe: &RecipeView) -> Vec<Line> {
+pub(super) fn doing(scene: &Scene<'_>, tree: &Tree, client: &ClientView, recipe: &RecipeView) -> Vec<TreeLine> {
     let details = recipe.details.as_deref().filter(|details| !details.is_empty());
-    let says = |class, key| Line::new(class, scene.texts.fill(key, &[("what", &details.unwrap_or("–"))]));
+    let says = |class, key| TreeLine::new(class, scene.texts.fill(key, &[("what", &details.unwrap_or("–"))]));
     let line = match (recipe.state, recipe.kind) {
         (State::Holding | State::Unsure, _) => {
             let (class, key) = holding(recipe, is_mistaken(scene, tree, client));
@@ -120,15 +119,15 @@ pub(super) fn doing(scene: &Scene<'_>, tree: &Tree, client: &ClientView, recipe:
         (State::Trying | State::Watching | State::Idle, _) => says("soft-text", Key::ZnodesDoesTries),
     };
 
-    let token = recipe.token.map(|token| Line::new("", scene.texts.fill(Key::ZnodesToken, &[("zxid", &token)])));
+    let token = recipe.token.map(|token| TreeLine::new("", scene.texts.fill(Key::ZnodesToken, &[("zxid", &token)])));
     let has_rival = scene.view.clients.iter().any(|other| is_mistaken(scene, tree, other));
     [line].into_iter().chain(token.filter(|_| has_rival || recipe.kind == Kind::Election)).collect()
 }
 
 /// The unique number that a client has got.
-pub(super) fn number(scene: &Scene<'_>, recipe: &RecipeView) -> Option<Line> {
+pub(super) fn number(scene: &Scene<'_>, recipe: &RecipeView) -> Option<TreeLine> {
     let number = names::sequence(recipe.node.as_deref()?).filter(|_| recipe.kind == Kind::Naming)?;
-    Some(Line::new("good-text", scene.texts.fill(Key::ZnodesDoesNumber, &[("n", &number)])))
+    Some(TreeLine::new("good-text", scene.texts.fill(Key::ZnodesDoesNumber, &[("n", &number)])))
 }
 
 /// Whether a recipe hands out numbers with the znodes of this name.
@@ -153,10 +152,10 @@ fn holding(recipe: &RecipeView, is_mistaken: bool) -> (&'static str, Key) {
 }
 
 /// For whom a client waits.
-pub(super) fn waiting(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView) -> Line {
+pub(super) fn waiting(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView) -> TreeLine {
     match predecessor(scene, tree, recipe) {
-        Some(other) => Line::new("", scene.texts.fill(Key::ZnodesDoesWaitsFor, &[("id", &other)])),
-        None => Line::new("", scene.texts.t(Key::ZnodesDoesWaits)),
+        Some(other) => TreeLine::new("", scene.texts.fill(Key::ZnodesDoesWaitsFor, &[("id", &other)])),
+        None => TreeLine::new("", scene.texts.t(Key::ZnodesDoesWaits)),
     }
 }
 

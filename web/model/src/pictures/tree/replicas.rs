@@ -1,6 +1,6 @@
 //! The servers' copies of the tree, and how they differ.
 
-use super::Line;
+use super::TreeLine;
 use crate::live::branches::Branches;
 use crate::live::knowledge;
 use crate::pictures::Scene;
@@ -69,17 +69,17 @@ impl<'a> Replica<'a> {
     }
 
     /// How it stands against the newest, in a few words.
-    pub fn status(&self, scene: &Scene<'_>, newest: &Replica<'_>) -> Line {
+    pub fn status(&self, scene: &Scene<'_>, newest: &Replica<'_>) -> TreeLine {
         let (texts, leader) = (scene.texts, scene.world.leader());
         if Some(self.server.id) == leader {
-            return Line::new("epoch-text", texts.t(Key::ZnodesLeader));
+            return TreeLine::new("epoch-text", texts.t(Key::ZnodesLeader));
         }
         if !self.is_whole || !newest.is_whole {
-            return Line::new("soft-text", texts.t(Key::ZnodesNotCompared));
+            return TreeLine::new("soft-text", texts.t(Key::ZnodesNotCompared));
         }
         if self.tree.digest() == newest.tree.digest() {
             let key = if leader.is_some() { Key::ZnodesSame } else { Key::ZnodesNoLeader };
-            return Line::new("soft-text", texts.t(key)).or(texts.t(Key::ZnodesSameShort));
+            return TreeLine::new("soft-text", texts.t(key)).or(texts.t(Key::ZnodesSameShort));
         }
 
         // The changes can be counted only while the log reaches back far enough.
@@ -94,7 +94,7 @@ impl<'a> Replica<'a> {
             1 => (Key::ZnodesBehindOne, Key::ZnodesBehind),
             _ => (Key::ZnodesBehindMany, Key::ZnodesBehind),
         };
-        Line::new("bold-text", texts.fill(key, &[("n", &count)])).or(texts.t(short))
+        TreeLine::new("bold-text", texts.fill(key, &[("n", &count)])).or(texts.t(short))
     }
 }
 

@@ -1,9 +1,9 @@
 //! Chooses the znodes that are worth drawing, the most important first. The work depends little on the size of the tree.
 
-use super::activity::{Activity, Tie};
+use super::activity::{ClientActivity, Tie};
 use super::replicas::{self, Replica};
 use super::znode::{Presence, Znode};
-use super::{Facts, Scale, names, recipes};
+use super::{TreeFacts, TreeScale, names, recipes};
 use crate::pictures::Scene;
 use std::cmp::Reverse;
 use zebu_core::collections::{BTreeSet, order};
@@ -42,7 +42,7 @@ pub(super) struct Selection {
 
 impl Selection {
     /// For the enlarged tree, with the marks of `activities`.
-    pub fn new(facts: &Facts<'_>, replica: &Replica<'_>, activities: &[&Activity<'_>]) -> Selection {
+    pub fn new(facts: &TreeFacts<'_>, replica: &Replica<'_>, activities: &[&ClientActivity<'_>]) -> Selection {
         let options = &facts.scene.options.tree;
         let most = (MAX_COUNT * options.zoom) as usize;
         let changed = changed(facts, replica);
@@ -72,7 +72,7 @@ impl Selection {
     }
 
     /// For the stage: the subject, the znodes with marks, and then those that were written last.
-    pub fn for_part(facts: &Facts<'_>, replica: &Replica<'_>, subject: Option<&str>) -> Selection {
+    pub fn for_part(facts: &TreeFacts<'_>, replica: &Replica<'_>, subject: Option<&str>) -> Selection {
         let gone = gone(facts, replica);
         let mut paths = used(facts, replica, MAX_IN_PART);
         // The last one in the queue of a lock doesn't jump it.
@@ -91,9 +91,9 @@ impl Selection {
 
     /// The root and `paths`, with their ancestors.
     fn of(
-        facts: &Facts<'_>,
+        facts: &TreeFacts<'_>,
         replica: &Replica<'_>,
-        activities: &[&Activity<'_>],
+        activities: &[&ClientActivity<'_>],
         paths: &[String],
         changed: &[String],
     ) -> Selection {
@@ -114,7 +114,13 @@ impl Selection {
         limit_news(&mut znodes);
 
         let wanted: Vec<usize> = paths.iter().filter_map(|path| position(path)).collect();
-        Selection { znodes, in_story: wanted.len(), wanted, found: None, can_unfold: facts.scale == Scale::Enlarged }
+        Selection {
+            znodes,
+            in_story: wanted.len(),
+            wanted,
+            found: None,
+            can_unfold: facts.scale == TreeScale::Enlarged,
+        }
     }
 
     /// The first of `wanted`, which the story is about.
@@ -143,7 +149,7 @@ fn search<'a>(tree: &'a Tree, query: &str) -> Vec<&'a str> {
     found.map(|(path, _)| path).collect()
 }
 
-fn interesting(facts: &Facts<'_>, replica: &Replica<'_>, changed: &[String], most: usize) -> Vec<String> {
+fn interesting(facts: &TreeFacts<'_>, replica: &Replica<'_>, changed: &[String], most: usize) -> Vec<String> {
     let (scene, tree) = (&facts.scene, replica.tree);
     let options = &scene.options.tree;
     let mut paths: Vec<String> = options.opened.iter().map(|(_, path)| path.clone()).collect();
@@ -179,7 +185,7 @@ fn outermost_fold<'a>(scene: &Scene<'a>, path: &str) -> Option<&'a str> {
 }
 
 /// The znodes that clients hold, own, watch or request.
-fn used(facts: &Facts<'_>, replica: &Replica<'_>, most: usize) -> Vec<String> {
+fn used(facts: &TreeFacts<'_>, replica: &Replica<'_>, most: usize) -> Vec<String> {
     let mut paths: Vec<&str> = Vec::new();
     for activity in &facts.activities {
         let owned = activity.client.session.into_iter().flat_map(|session| replica.tree.ephemerals_of(session));
@@ -199,7 +205,7 @@ fn used(facts: &Facts<'_>, replica: &Replica<'_>, most: usize) -> Vec<String> {
 }
 
 /// The znodes that were just created, changed or deleted, or that differ between servers.
-fn changed(facts: &Facts<'_>, replica: &Replica<'_>) -> Vec<String> {
+fn changed(facts: &TreeFacts<'_>, replica: &Replica<'_>) -> Vec<String> {
     if !replica.is_whole {
         return Vec::new();
     }
@@ -215,7 +221,7 @@ fn changed(facts: &Facts<'_>, replica: &Replica<'_>) -> Vec<String> {
 }
 
 /// The znodes that have just gone with their session, or by a deletion.
-fn gone(facts: &Facts<'_>, replica: &Replica<'_>) -> Vec<String> {
+fn gone(facts: &TreeFacts<'_>, replica: &Replica<'_>) -> Vec<String> {
     let Some(before) = facts.before(replica) else { return Vec::new() };
     let owned = before.tree.iter().filter(|znode| znode.owner.is_some()).map(|znode| znode.path.as_str());
 

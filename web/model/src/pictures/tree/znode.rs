@@ -1,9 +1,9 @@
 //! One znode: all that can be said about it.
 
-use super::activity::{self, Activity};
+use super::activity::{self, ClientActivity};
 use super::marks::{self, Mark, Marked};
 use super::replicas::{self, Replica};
-use super::{Facts, Line, Scale, names, recipes};
+use super::{TreeFacts, TreeLine, TreeScale, names, recipes};
 use crate::pictures::Scene;
 use crate::texts::{Key, Texts};
 use zebu_core::client::access;
@@ -42,7 +42,7 @@ pub(super) struct Znode {
     pub value: String,
     /// The transaction that has written its value.
     pub written: Option<Zxid>,
-    pub notes: Vec<Line>,
+    pub notes: Vec<TreeLine>,
     pub marks: Vec<Mark>,
     pub is_held: bool,
     /// It has just been created, and nothing else in the picture shows that.
@@ -52,11 +52,11 @@ pub(super) struct Znode {
 }
 
 impl Znode {
-    pub fn new(facts: &Facts<'_>, replica: &Replica<'_>, path: &str, has_changed: bool) -> Znode {
+    pub fn new(facts: &TreeFacts<'_>, replica: &Replica<'_>, path: &str, has_changed: bool) -> Znode {
         let (scene, node) = (&facts.scene, replica.tree.get(path));
         let before = facts.before(replica);
         let old = before.and_then(|before| replicas::listed(&before.tree, path));
-        let differs = facts.scale == Scale::Enlarged && replica.differs(&facts.newest, path);
+        let differs = facts.scale == TreeScale::Enlarged && replica.differs(&facts.newest, path);
         let presence = match node {
             Some(node) if before.is_some_and(|before| node.stat().czxid > before.committed) => Presence::New,
             Some(_) => Presence::Present,
@@ -86,7 +86,7 @@ impl Znode {
             notes: Vec::new(),
             marks: Vec::new(),
             is_held,
-            is_news: presence == Presence::New && facts.scale == Scale::Enlarged,
+            is_news: presence == Presence::New && facts.scale == TreeScale::Enlarged,
             is_found: false,
             differs,
         };
@@ -96,10 +96,10 @@ impl Znode {
             None => znode.add_value(scene.texts, node),
         }
         znode.add_presence(facts);
-        znode.notes.extend(holds_real_lock.then(|| Line::new("good-text", scene.texts.t(Key::AppsHolds))));
+        znode.notes.extend(holds_real_lock.then(|| TreeLine::new("good-text", scene.texts.t(Key::AppsHolds))));
 
         let purpose = recipes::purpose(scene, replica.tree, path);
-        if facts.scale == Scale::Enlarged {
+        if facts.scale == TreeScale::Enlarged {
             znode.add_past(scene, old);
             if let Some(node) = node {
                 znode.add_change(scene.texts, node, old);
@@ -121,7 +121,7 @@ impl Znode {
         matches!(self.presence, Presence::Present | Presence::New)
     }
 
-    pub fn add_marks(&mut self, facts: &Facts<'_>, activities: &[&Activity<'_>]) {
+    pub fn add_marks(&mut self, facts: &TreeFacts<'_>, activities: &[&ClientActivity<'_>]) {
         let Znode { kind, owner, is_held, .. } = *self;
         let marked = Marked { path: &self.path, kind, owner, exists: self.exists(), is_held };
         self.marks = marks::of(facts, activities, &marked);
@@ -129,7 +129,7 @@ impl Znode {
 
     fn add_read_value(&mut self, texts: &Texts, read: &zebu_live::znodes::Znode) {
         let Some(data) = &read.data else {
-            return self.notes.push(Line::new("alarm-text", texts.t(Key::ZnodesDenied)));
+            return self.notes.push(TreeLine::new("alarm-text", texts.t(Key::ZnodesDenied)));
         };
         let length = read.stat.data_length.unsigned_abs() as usize;
         self.value = names::start_of_value(texts, &data.0, Some(length), VALUE);
@@ -159,9 +159,9 @@ impl Znode {
         if old.data != names::value(texts, node, VALUE) {
             let keys = [if changes > 1 { Key::ZnodesWasChanges } else { Key::ZnodesWas }, Key::ZnodesWas];
             let [long, short] = keys.map(|key| texts.fill(key, &[("n", &changes), ("value", &old.data)]));
-            self.notes.push(Line::new("bold-text", long).or(short));
+            self.notes.push(TreeLine::new("bold-text", long).or(short));
         } else if changes > 0 {
-            self.notes.push(Line::new("bold-text", texts.fill(Key::ZnodesRewritten, &[("n", &changes)])).minor());
+            self.notes.push(TreeLine::new("bold-text", texts.fill(Key::ZnodesRewritten, &[("n", &changes)])).minor());
         }
     }
 
@@ -170,7 +170,7 @@ impl Znode {
         // The Stat counts the children that were ever created.
         let had_more = node.stored_stat().cversion.unsigned_abs() as usize > node.children().len();
         if had_more && !replica.is_whole && !was_read {
-            self.notes.push(Line::new("soft-text", texts.t(Key::ZnodesChildrenUnknown)));
+            self.notes.push(TreeLine::new("soft-text", texts.t(Key::ZnodesChildrenUnknown)));
         }
     }
 
@@ -181,16 +181,19 @@ impl Znode {
                 let former = old
                     .and_then(|old| names::client_of(scene, old.owner?))
                     .filter(|former| Some(*former) != self.owner);
-                former.map(|former| Line::new("bold-text", scene.texts.fill(Key::ZnodesWasOwner, &[("id", &former)])))
+                former
+                    .map(|former| TreeLine::new("bold-text", scene.texts.fill(Key::ZnodesWasOwner, &[("id", &former)])))
             }
             (Presence::Deleted, NodeKind::Ephemeral(_)) => None,
-            (Presence::Deleted, _) => removal(scene, &self.path).map(|key| Line::new("alarm-text", scene.texts.t(key))),
+            (Presence::Deleted, _) => {
+                removal(scene, &self.path).map(|key| TreeLine::new("alarm-text", scene.texts.t(key)))
+            }
             (Presence::Present | Presence::Missing | Presence::Absent, _) => None,
         };
-        self.notes.extend(line.map(Line::minor));
+        self.notes.extend(line.map(TreeLine::minor));
     }
 
-    fn add_presence(&mut self, facts: &Facts<'_>) {
+    fn add_presence(&mut self, facts: &TreeFacts<'_>) {
         let (class, key) = match self.presence {
             Presence::Deleted => ("alarm-text", Key::ZnodesDeleted),
             Presence::Missing => ("bold-text", Key::ZnodesMissing),
@@ -201,7 +204,7 @@ impl Znode {
             }
             Presence::Present | Presence::New => ("bold-text", Key::ZnodesExtra),
         };
-        self.notes.push(Line::new(class, facts.scene.texts.t(key)));
+        self.notes.push(TreeLine::new(class, facts.scene.texts.t(key)));
     }
 
     fn add_kind(&mut self, scene: &Scene<'_>, node: &Node, has_purpose: bool) {
@@ -212,7 +215,7 @@ impl Znode {
         let is_sequential = names::sequence(&self.path).is_some() && !recipes::is_claim(scene, &self.path);
         let sequential = is_sequential.then(|| scene.texts.t(Key::ZnodesKindSequential));
         let words = [kind_name(scene.texts, self.kind)].into_iter().chain(sequential).chain(time_left(scene, node));
-        self.notes.extend(words.map(|words| Line::new("soft-text", words).minor()));
+        self.notes.extend(words.map(|words| TreeLine::new("soft-text", words).minor()));
     }
 
     /// All that is written in and beside it, for screen readers.
@@ -282,7 +285,7 @@ pub(super) fn restricted_acl(tree: &Tree, node: &Node) -> Option<Vec<String>> {
 }
 
 /// The start of an ACL in words.
-fn permissions(texts: &Texts, tree: &Tree, node: &Node) -> Vec<Line> {
+fn permissions(texts: &Texts, tree: &Tree, node: &Node) -> Vec<TreeLine> {
     let entries = restricted_acl(tree, node).unwrap_or_default();
     let in_words = |entry: &String| {
         let (identity, letters) = entry.rsplit_once(':')?;
@@ -301,7 +304,7 @@ fn permissions(texts: &Texts, tree: &Tree, node: &Node) -> Vec<Line> {
     };
 
     if entries.len() > 2 {
-        return vec![Line::new("", texts.fill(Key::ZnodesAclMany, &[("n", &entries.len())])).minor()];
+        return vec![TreeLine::new("", texts.fill(Key::ZnodesAclMany, &[("n", &entries.len())])).minor()];
     }
-    entries.iter().filter_map(in_words).map(|words| Line::new("", words).minor()).collect()
+    entries.iter().filter_map(in_words).map(|words| TreeLine::new("", words).minor()).collect()
 }

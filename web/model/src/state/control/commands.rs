@@ -1,6 +1,6 @@
 //! Gives commands and timed faults to the simulation or to real servers.
 
-use crate::state::notice::{Notice, Subject};
+use crate::state::notice::{Notice, NoticeSubject};
 use crate::state::{State, command_input};
 use crate::texts::{Key, failures};
 use zebu_core::id::ServerId;
@@ -19,7 +19,7 @@ impl State {
         }
 
         if let Some(notice) = self.mode.attempt().refusal(&command, &self.playback.timeline, &self.texts) {
-            self.notify(notice.about(Subject::Command(command)));
+            self.notify(notice.about(NoticeSubject::Command(command)));
             return false;
         }
 
@@ -29,7 +29,7 @@ impl State {
                 true
             }
             Err(error) => {
-                self.notify(Notice::from(error).about(Subject::Command(command)));
+                self.notify(Notice::from(error).about(NoticeSubject::Command(command)));
                 false
             }
         }
@@ -82,7 +82,7 @@ impl State {
             }
             Err(error) => {
                 let notice = Notice::new(Key::TimedRefused).with("why", failures::refusal(&self.texts, error));
-                self.notify(notice.about(Subject::Fault(command)));
+                self.notify(notice.about(NoticeSubject::Fault(command)));
             }
         }
         result.is_ok()

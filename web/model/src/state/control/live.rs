@@ -4,7 +4,7 @@ use crate::action::view_options::ViewAction;
 use crate::action::{LiveAction, Panel, View};
 use crate::history::driver::Driver;
 use crate::history::timeline::Timeline;
-use crate::live::lookups::Topic;
+use crate::live::lookups::LookupTopic;
 use crate::state::live::{self, Connection, Live, Received};
 use crate::state::mode::Mode;
 use crate::state::notice::Notice;
@@ -19,7 +19,7 @@ use zebu_core::stream::Mirror;
 
 impl State {
     /// The addresses to ask `zebu lab` now.
-    pub fn due_questions(&mut self, now_ms: f64) -> Vec<(Topic, String)> {
+    pub fn due_questions(&mut self, now_ms: f64) -> Vec<(LookupTopic, String)> {
         let Some(live) = self.mode.live_mut() else { return Vec::new() };
         live.due_questions(self.playback.mirror(), &self.view_options, now_ms)
     }
@@ -182,13 +182,13 @@ impl State {
     }
 
     /// Returns whether the page has to be drawn.
-    fn take_answer(&mut self, topic: Topic, response: Result<Vec<u8>, String>) -> bool {
+    fn take_answer(&mut self, topic: LookupTopic, response: Result<Vec<u8>, String>) -> bool {
         let Some(live) = self.mode.live_mut() else { return false };
         if !live.lookups.take(topic, &response) {
             return false;
         }
 
-        if topic == Topic::Part {
+        if topic == LookupTopic::Part {
             live.to_load = None;
             self.open_capture(response);
             self.look();

@@ -2,7 +2,7 @@
 
 use crate::state::State;
 use crate::state::live::Live;
-use crate::state::notice::{Fact, Notice, Subject};
+use crate::state::notice::{Notice, NoticeFact, NoticeSubject};
 use zebu_core::sim::command::Command;
 
 impl State {
@@ -18,7 +18,7 @@ impl State {
         // Suppose that Step says that nothing new is coming, and then plays the last events. The notice is about the
         // moment at which that ends.
         let is_on_its_way = self.goal().is_some() || self.player().is_stepping();
-        if is_on_its_way && !notice.has_fact() && matches!(subject, Subject::Moment | Subject::Frontier) {
+        if is_on_its_way && !notice.has_fact() && matches!(subject, NoticeSubject::Moment | NoticeSubject::Frontier) {
             return;
         }
 
@@ -28,27 +28,29 @@ impl State {
         }
     }
 
-    fn fact(&self, subject: &Subject) -> Fact {
+    fn fact(&self, subject: &NoticeSubject) -> NoticeFact {
         let timeline = self.timeline();
         let (branch, frontier) = (timeline.branch(), timeline.frontier());
         match subject {
-            Subject::Moment => {
-                Fact::Place { branch, frontier, moment: timeline.moment(), commands: timeline.commands().len() }
+            NoticeSubject::Moment => {
+                NoticeFact::Place { branch, frontier, moment: timeline.moment(), commands: timeline.commands().len() }
             }
-            Subject::Frontier => Fact::Frontier { branch, frontier },
-            Subject::Members => Fact::Members(self.playback.servers(), self.playback.members().cloned()),
-            Subject::Bookmarks => Fact::Bookmarks(self.time.bookmarks.len()),
-            Subject::Form => Fact::HasDialog(self.dialog.is_some()),
-            Subject::RealControls => Fact::RealControls {
+            NoticeSubject::Frontier => NoticeFact::Frontier { branch, frontier },
+            NoticeSubject::Members => NoticeFact::Members(self.playback.servers(), self.playback.members().cloned()),
+            NoticeSubject::Bookmarks => NoticeFact::Bookmarks(self.time.bookmarks.len()),
+            NoticeSubject::Form => NoticeFact::HasDialog(self.dialog.is_some()),
+            NoticeSubject::RealControls => NoticeFact::RealControls {
                 are_offered: self.live().is_some_and(Live::has_controls),
                 is_present: self.live().is_some_and(|live| live.follows),
             },
-            Subject::RealEnsemble => Fact::RealEnsemble {
+            NoticeSubject::RealEnsemble => NoticeFact::RealEnsemble {
                 has_members: self.playback.mirror().is_some_and(|mirror| mirror.ensemble().is_some()),
                 has_state: self.playback.mirror().is_some_and(|mirror| mirror.moment().is_ok()),
             },
-            Subject::Command(command) => Fact::Refusal(self.refusal(command).map(|notice| notice.key())),
-            Subject::Fault(change) => Fact::FaultRefusal(timeline.driver().clone().fault_command(change).err()),
+            NoticeSubject::Command(command) => NoticeFact::Refusal(self.refusal(command).map(|notice| notice.key())),
+            NoticeSubject::Fault(change) => {
+                NoticeFact::FaultRefusal(timeline.driver().clone().fault_command(change).err())
+            }
         }
     }
 

@@ -4,7 +4,7 @@ use super::tests::{assert_legible, is_over, next, next_decision, offered, said};
 use super::your_turn::TurnState;
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, TimeAction, View};
-use crate::course::exercise::{Exercise, ROUNDS, Subject};
+use crate::course::exercise::{Exercise, ExerciseSubject, ROUNDS};
 use crate::drawing::check;
 use crate::follow::decision::{Choice, Decision};
 use crate::pictures::Scene;
@@ -12,7 +12,7 @@ use crate::state::State;
 use crate::texts::Key;
 use std::collections::BTreeSet;
 
-fn open(subject: Subject, seed: u64, round: usize) -> State {
+fn open(subject: ExerciseSubject, seed: u64, round: usize) -> State {
     State::after(Action::Exercise(Exercise { subject, seed, round }))
 }
 
@@ -24,7 +24,7 @@ fn rounds(seeds: std::ops::RangeInclusive<u64>) -> impl Iterator<Item = (u64, us
 fn each_election_is_decided_by_every_field_of_a_vote() {
     for seed in [0, 1, 2, 101, u64::MAX] {
         let field = |round| {
-            let mut state = open(Subject::Election, seed, round);
+            let mut state = open(ExerciseSubject::Election, seed, round);
             let right = next_decision(&mut state).unwrap();
             state.act(Action::Decide(right));
             ["is later", "is newer", "is larger"].into_iter().find(|words| said(&state).contains(words)).unwrap()
@@ -37,7 +37,7 @@ fn each_election_is_decided_by_every_field_of_a_vote() {
 fn where_the_epoch_decides_the_last_write_says_the_opposite() {
     let mut asked = 0;
     for (seed, round) in rounds(1..=20) {
-        let mut state = open(Subject::Election, seed, round);
+        let mut state = open(ExerciseSubject::Election, seed, round);
         next_decision(&mut state);
 
         if let Some(Decision::Vote { own, received }) = state.following.decision(&state.playback, state.viewpoint())
@@ -52,7 +52,7 @@ fn where_the_epoch_decides_the_last_write_says_the_opposite() {
 
 #[test]
 fn every_round_is_a_legible_state_that_the_protocol_can_reach() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         for (seed, round) in rounds(1..=4) {
             let mut state = open(subject, seed, round);
             let setup = &state.playback.setup;
@@ -64,7 +64,10 @@ fn every_round_is_a_legible_state_that_the_protocol_can_reach() {
             assert!(
                 !check::words(&phone).split('|').any(|words| words.starts_with("promised") && words.ends_with('…'))
             );
-            assert!(subject != Subject::Write || check::words(&phone).split('|').any(|word| word == "A"), "{seed}");
+            assert!(
+                subject != ExerciseSubject::Write || check::words(&phone).split('|').any(|word| word == "A"),
+                "{seed}"
+            );
 
             state.act(Action::Decide(right));
             assert_legible(&state);
@@ -78,7 +81,7 @@ fn the_picture_counts_the_acks_only_after_the_student_has() {
     let counts = |state: &State| check::words(&state.scene().draw(View::Stage)).contains("ACKs");
 
     for (seed, round) in rounds(1..=4).filter(|(_, round)| *round != 1) {
-        let mut state = open(Subject::Write, seed, round);
+        let mut state = open(ExerciseSubject::Write, seed, round);
         let right = next_decision(&mut state).unwrap();
         assert!(!counts(&state), "{seed} {round}");
 
@@ -89,7 +92,7 @@ fn the_picture_counts_the_acks_only_after_the_student_has() {
 
 #[test]
 fn the_score_counts_the_first_answer_of_each_round() {
-    let mut state = open(Subject::Election, 5, 0);
+    let mut state = open(ExerciseSubject::Election, 5, 0);
     for round in 0..ROUNDS {
         assert_eq!(state.lesson_text().unwrap().place, (round + 1, ROUNDS));
         let right = next_decision(&mut state).unwrap();
@@ -116,7 +119,7 @@ fn the_score_counts_the_first_answer_of_each_round() {
 
 #[test]
 fn an_answer_that_the_timeline_has_shown_scores_nothing() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         for (seed, round) in rounds(1..=2) {
             let mut state = open(subject, seed, round);
             let right = next_decision(&mut state).unwrap();
@@ -133,7 +136,7 @@ fn an_answer_that_the_timeline_has_shown_scores_nothing() {
 
 #[test]
 fn next_returns_from_another_view_to_the_question() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         let mut state = open(subject, 240, 0);
         next_decision(&mut state);
         let question = state.turn();
@@ -146,7 +149,7 @@ fn next_returns_from_another_view_to_the_question() {
 
 #[test]
 fn a_round_asks_nothing_about_what_has_prepared_it() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         let mut state = open(subject, 2, 0);
         next_decision(&mut state);
         let question = state.turn();
@@ -159,7 +162,7 @@ fn a_round_asks_nothing_about_what_has_prepared_it() {
 
 #[test]
 fn every_wrong_answer_is_told_at_once_and_next_leads_on() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         for (seed, round) in rounds(1..=3) {
             let mut state = open(subject, seed, round);
             let right = next_decision(&mut state).unwrap();
@@ -183,7 +186,7 @@ fn the_caption_never_gives_the_reason_of_a_right_choice_for_a_wrong_one() {
     let reasons = ["nothing higher", "are a majority", "is later", "is newer", "is larger", "I have it"];
     let mut harmful = BTreeSet::new();
 
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         for (seed, round) in rounds(1..=6) {
             let mut state = open(subject, seed, round);
             let right = next_decision(&mut state).unwrap();
@@ -203,7 +206,7 @@ fn the_caption_never_gives_the_reason_of_a_right_choice_for_a_wrong_one() {
 #[test]
 fn an_early_commit_and_an_early_ack_lose_a_write_and_lead_back_to_the_question() {
     for (seed, round) in rounds(1..=8) {
-        let mut state = open(Subject::Write, seed, round);
+        let mut state = open(ExerciseSubject::Write, seed, round);
         let wrong = match next_decision(&mut state) {
             Some(Choice::Wait) => Choice::Commit,
             Some(Choice::HoldAck) => Choice::SendAck,
@@ -268,7 +271,7 @@ fn an_address_with_a_moment_of_an_earlier_exercise_opens_and_says_so() {
 
 #[test]
 fn a_saved_round_opens_at_its_moment() {
-    for subject in Subject::ALL {
+    for subject in ExerciseSubject::ALL {
         let mut state = open(subject, 3, ROUNDS - 1);
         (0..3).for_each(|_| next(&mut state));
         assert!(is_over(&state));

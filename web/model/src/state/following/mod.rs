@@ -13,11 +13,11 @@ mod thread_tests;
 pub mod viewpoint;
 pub mod your_turn;
 
-use crate::course::exercise::Subject;
+use crate::course::exercise::ExerciseSubject;
 use crate::follow::decision::{Choice, Decision};
 use crate::follow::harm::Harm;
 use crate::follow::reaction::Reaction;
-use crate::follow::rules::Topic;
+use crate::follow::rules::RulesTopic;
 use crate::follow::wording::Wording;
 use crate::follow::{Focus, Followed, Presentation};
 use crate::history::playback::pace;
@@ -49,7 +49,7 @@ const LONGEST_FRAME: f64 = 0.1;
 pub struct Following {
     shown: Option<Shown>,
     /// Where the run stood when `shown` was chosen. Anywhere else, it is chosen again.
-    position: Option<Position>,
+    position: Option<RunPosition>,
     /// The reaction at this moment has ended a passage, so playback stops when it has been read.
     pauses_at: Option<u64>,
     pub score: Score,
@@ -58,9 +58,9 @@ pub struct Following {
 }
 
 /// Branch, moment and number of commands.
-type Position = (u32, u64, usize);
+type RunPosition = (u32, u64, usize);
 
-fn position_in(timeline: &Timeline) -> Position {
+fn position_in(timeline: &Timeline) -> RunPosition {
     (timeline.branch(), timeline.moment(), timeline.commands().len())
 }
 
@@ -105,10 +105,11 @@ impl Shown {
 impl Following {
     pub(super) fn focus(&self, viewpoint: Viewpoint<'_>) -> Focus<'_> {
         let shown = self.shown.as_ref().filter(|shown| !shown.shows_consequences());
-        let is_recovery = viewpoint.mode.exercise().is_some_and(|exercise| exercise.subject == Subject::Recovery);
+        let is_recovery =
+            viewpoint.mode.exercise().is_some_and(|exercise| exercise.subject == ExerciseSubject::Recovery);
 
         let shown = shown.map(|shown| (&shown.followed, shown.progress));
-        Focus { shown, you: viewpoint.you(), first_topic: is_recovery.then_some(Topic::Recovery) }
+        Focus { shown, you: viewpoint.you(), first_topic: is_recovery.then_some(RulesTopic::Recovery) }
     }
 
     fn progress(&self) -> Option<Presentation> {

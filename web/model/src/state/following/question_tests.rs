@@ -3,7 +3,7 @@
 use super::tests::{SCREENS, next, next_decision, offered};
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, View};
-use crate::course::exercise::{Exercise, ROUNDS, Subject};
+use crate::course::exercise::{Exercise, ExerciseSubject, ROUNDS};
 use crate::drawing::check;
 use crate::pictures::Scene;
 use crate::state::State;
@@ -87,7 +87,9 @@ impl Asked {
 #[test]
 fn the_question_decides_in_every_exercise() {
     let mut asked = Asked::default();
-    for (subject, seed) in Subject::ALL.into_iter().flat_map(|subject| (100..105).map(move |seed| (subject, seed))) {
+    for (subject, seed) in
+        ExerciseSubject::ALL.into_iter().flat_map(|subject| (100..105).map(move |seed| (subject, seed)))
+    {
         for round in 0..ROUNDS {
             asked.answer(&mut State::after(Action::Exercise(Exercise { subject, seed, round })));
         }

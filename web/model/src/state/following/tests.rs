@@ -3,7 +3,7 @@
 use super::your_turn::TurnState;
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, View};
-use crate::course::exercise::Subject;
+use crate::course::exercise::ExerciseSubject;
 use crate::drawing::check;
 use crate::follow::decision::Choice;
 use crate::pictures::Scene;
@@ -64,7 +64,9 @@ pub(super) fn offered(state: &State) -> Vec<(Choice, String)> {
 
 #[test]
 fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
-    for (subject, lang) in Subject::ALL.into_iter().flat_map(|subject| [(subject, Lang::En), (subject, Lang::Zh)]) {
+    for (subject, lang) in
+        ExerciseSubject::ALL.into_iter().flat_map(|subject| [(subject, Lang::En), (subject, Lang::Zh)])
+    {
         let mut state = State::at_start_of(subject.lesson(), lang);
         let (mut messages, mut rules) = (BTreeSet::new(), BTreeSet::new());
         while !is_over(&state) {

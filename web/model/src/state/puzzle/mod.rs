@@ -7,7 +7,7 @@ use crate::action::{Action, Target};
 use crate::history::timeline::Timeline;
 use crate::puzzle::ladder::SolutionStep;
 use crate::puzzle::moves;
-use crate::puzzle::referee::{Referee, Refusal, Verdict};
+use crate::puzzle::referee::{MoveRefusal, Referee, Verdict};
 use crate::state::effect::Effect;
 use crate::state::notice::Notice;
 use crate::state::playback::Playback;
@@ -17,7 +17,7 @@ use zebu_core::sim::command::Command;
 
 /// What the page knows about an attempt besides its run.
 #[derive(Clone, Copy, Default)]
-pub struct Attempt {
+pub struct PuzzleAttempt {
     /// How often a hint was asked for.
     pub hints: usize,
     pub help: Help,
@@ -37,11 +37,11 @@ pub enum Help {
     Moves,
 }
 
-impl Attempt {
+impl PuzzleAttempt {
     /// The attempt after this one. The hints stay.
-    pub(super) fn again(self) -> Attempt {
+    pub(super) fn again(self) -> PuzzleAttempt {
         let help = if self.hints > 0 { Help::Hint } else { Help::Nothing };
-        Attempt { hints: self.hints, help, ..Attempt::default() }
+        PuzzleAttempt { hints: self.hints, help, ..PuzzleAttempt::default() }
     }
 
     pub(super) fn ask_for_hint(&mut self) {
@@ -67,11 +67,11 @@ impl Attempt {
         }
 
         match referee.refusal(command)? {
-            Refusal::Fault => {
+            MoveRefusal::Fault => {
                 Some(Notice::new(Key::ExerciseForbidden).with("faults", fault_names(texts, &referee.challenge.allowed)))
             }
-            Refusal::Request if referee.start.is_some() => Some(Notice::new(Key::PuzzleForbiddenRequest)),
-            Refusal::Request => None,
+            MoveRefusal::Request if referee.start.is_some() => Some(Notice::new(Key::PuzzleForbiddenRequest)),
+            MoveRefusal::Request => None,
         }
     }
 

@@ -12,7 +12,7 @@ use zebu_lab_model::forms::groups;
 use zebu_lab_model::texts::{Key, Texts};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct LinksProps {
     pub servers: Vec<ServerId>,
     /// Those that vote, for the suggested partition.
     pub voters: Vec<ServerId>,
@@ -21,15 +21,15 @@ pub struct Props {
     pub lasso: bool,
 }
 
-impl Props {
+impl LinksProps {
     fn is_cut(&self, from: ServerId, to: ServerId) -> bool {
         self.links.iter().any(|l| l.from == from && l.to == to && l.cut)
     }
 }
 
 #[component]
-pub fn Links(props: &Props) -> Html {
-    let Props { servers, voters, lasso, .. } = props;
+pub fn Links(props: &LinksProps) -> Html {
+    let LinksProps { servers, voters, lasso, .. } = props;
     let Lab { texts: t, send } = &use_lab();
     let groups = use_state(|| None::<String>);
     let text = groups.as_ref().map_or_else(|| groups::suggestion(voters), String::clone);
@@ -74,7 +74,7 @@ pub fn Links(props: &Props) -> Html {
 }
 
 /// The button that cuts or heals a link, in one direction or in both.
-fn link(t: &Texts, props: &Props, from: ServerId, to: ServerId, both: bool) -> Html {
+fn link(t: &Texts, props: &LinksProps, from: ServerId, to: ServerId, both: bool) -> Html {
     let is_cut = props.is_cut(from, to) && (!both || props.is_cut(to, from));
     let (key, command) = if is_cut {
         (if both { Key::CommandHeal } else { Key::CommandHealOne }, Command::Heal { from, to, both })

@@ -34,7 +34,7 @@ const ACTS: [(&str, MessageAct); 4] = [
 const MESSAGES: usize = 14;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct FaultsProps {
     pub servers: Vec<ServerId>,
     /// The one whose disk, clock and timer are meant.
     pub selected: ServerId,
@@ -50,8 +50,8 @@ fn button(label: String, fault: Fault) -> Html {
 }
 
 #[component]
-pub fn Faults(props: &Props) -> Html {
-    let Props { selected, .. } = props;
+pub fn Faults(props: &FaultsProps) -> Html {
+    let FaultsProps { selected, .. } = props;
     let lab = use_lab();
     let t = &lab.texts;
     html! {
@@ -71,8 +71,8 @@ pub fn Faults(props: &Props) -> Html {
 }
 
 /// What was done already, as text.
-fn state(t: &Texts, props: &Props) -> Html {
-    let Props { active_faults, .. } = props;
+fn state(t: &Texts, props: &FaultsProps) -> Html {
+    let FaultsProps { active_faults, .. } = props;
     let mut lines: Vec<String> = Vec::new();
     for l in &active_faults.links {
         lines.push(t.fill(
@@ -135,8 +135,8 @@ fn slow_disk(lab: &Lab, server: ServerId) -> Html {
     number_field::SYNC.form(lab, lab.texts.t(Key::FaultsDiskSlow), action)
 }
 
-fn server(t: &Texts, props: &Props) -> Html {
-    let Props { servers, selected, active_faults, .. } = props;
+fn server(t: &Texts, props: &FaultsProps) -> Html {
+    let FaultsProps { servers, selected, active_faults, .. } = props;
     let server = *selected;
     let state = active_faults.servers.iter().find(|s| s.server == server);
     let (slow, full) = (state.is_some_and(|s| s.disk_ms > 0), state.is_some_and(|s| s.full));
@@ -172,8 +172,8 @@ pub fn message_name(t: &Texts, f: &Flight) -> String {
     format!("{} · {} → {}", zebu_lab_model::texts::messages::message(t, &f.message), end(f.from), end(f.to))
 }
 
-fn messages(t: &Texts, props: &Props) -> Html {
-    let Props { active_faults, messages, .. } = props;
+fn messages(t: &Texts, props: &FaultsProps) -> Html {
+    let FaultsProps { active_faults, messages, .. } = props;
     if messages.is_empty() {
         return html! { <p class="quiet small">{ t.t(Key::FaultsMessagesNone) }</p> };
     }

@@ -60,13 +60,13 @@ impl Subject {
 }
 
 #[derive(Properties, PartialEq)]
-pub(super) struct Props {
+pub(super) struct TimedFaultFormProps {
     pub subjects: Vec<Subject>,
     pub locations: Vec<Location>,
 }
 
 #[component]
-pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
+pub(super) fn TimedFaultForm(TimedFaultFormProps { subjects, locations }: &TimedFaultFormProps) -> Html {
     let Lab { texts, send } = &use_lab();
     let choices = [use_state(String::new), use_state(String::new), use_state(String::new)];
 

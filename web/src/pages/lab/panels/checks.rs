@@ -14,7 +14,7 @@ const SESSIONS: [Rule; 4] =
     [Rule::SessionOrder, Rule::EphemeralsFollowSessions, Rule::WatchOnce, Rule::AnswerIsCommitted];
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct ChecksProps {
     /// Each with the reason if it is broken.
     pub checks: Vec<CheckView>,
     /// A replay that gave another state, in words.
@@ -24,7 +24,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Checks(Props { checks, diverged, moments }: &Props) -> Html {
+pub fn Checks(ChecksProps { checks, diverged, moments }: &ChecksProps) -> Html {
     let t = &use_lab().texts;
     let replay = CheckView { name: "replay".into(), broken: diverged.clone() };
     let all: Vec<&CheckView> = checks.iter().chain([&replay]).collect();

@@ -15,7 +15,7 @@ use zebu_lab_model::texts::messages;
 use zebu_lab_model::texts::{Key, Texts, members, responses};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct ClientsProps {
     pub clients: Vec<ClientView>,
     pub servers: Vec<ServerId>,
     /// The name of the next new one.
@@ -29,7 +29,7 @@ pub struct Props {
 const LINES: usize = 3;
 
 #[component]
-pub fn Clients(Props { clients, servers, free, left, recipes }: &Props) -> Html {
+pub fn Clients(ClientsProps { clients, servers, free, left, recipes }: &ClientsProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let who = use_state(|| None::<u32>);
     let via = use_state(|| None::<i64>);

@@ -11,7 +11,7 @@ use zebu_lab_model::texts::captions::caption;
 pub const SHOWN: usize = 60;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct EventListProps {
     /// Oldest first.
     pub entries: Vec<Entry>,
     /// The moment that is shown.
@@ -21,7 +21,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn EventList(Props { entries, now, need }: &Props) -> Html {
+pub fn EventList(EventListProps { entries, now, need }: &EventListProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     html! {
         <section class="events-pane" aria-label={t.t(Key::EventsTitle)}>

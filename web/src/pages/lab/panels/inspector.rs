@@ -12,12 +12,12 @@ use zebu_lab_model::pictures::vote_board::Board;
 use zebu_lab_model::texts::{Key, Texts};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct InspectorProps {
     pub inspected: Inspected,
 }
 
 #[component]
-pub fn Inspector(Props { inspected }: &Props) -> Html {
+pub fn Inspector(InspectorProps { inspected }: &InspectorProps) -> Html {
     let Inspected { server: s, now, .. } = inspected;
     let t = &use_lab().texts;
     let facts = facts(t, inspected);

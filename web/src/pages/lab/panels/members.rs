@@ -15,7 +15,7 @@ use zebu_lab_model::forms::members::{change, config, kind};
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct MembersProps {
     /// All servers, members or not.
     pub servers: Vec<ServerId>,
     /// The configurations as the leader knows them, or else the first server.
@@ -29,7 +29,7 @@ const CHOICES: [(&str, Key, Option<MemberKind>); 3] = [
 ];
 
 #[component]
-pub fn Members(Props { servers, members }: &Props) -> Html {
+pub fn Members(MembersProps { servers, members }: &MembersProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let form = use_node_ref();
     let (fields, ids, now) = (form.clone(), servers.clone(), members.committed.clone());

@@ -10,7 +10,7 @@ use zebu_lab_model::geometry::Point;
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct LassoProps {
     /// Where the servers are.
     pub servers: Vec<(ServerId, Point)>,
     pub size: (f64, f64),
@@ -18,8 +18,8 @@ pub struct Props {
 
 /// The layer over the stage on which the loop is drawn.
 #[component]
-pub fn Lasso(props: &Props) -> Html {
-    let (Props { servers, size }, Lab { texts: t, send }) = (props, use_lab());
+pub fn Lasso(props: &LassoProps) -> Html {
+    let (LassoProps { servers, size }, Lab { texts: t, send }) = (props, use_lab());
     let ring = use_state(Vec::<Point>::new);
     let drawing = use_state(|| false);
     let sheet = use_node_ref();

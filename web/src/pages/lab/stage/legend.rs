@@ -16,12 +16,12 @@ use zebu_lab_model::pictures::tree::signs;
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct LegendProps {
     pub legend: Model,
 }
 
 #[component]
-pub fn Legend(Props { legend }: &Props) -> Html {
+pub fn Legend(LegendProps { legend }: &LegendProps) -> Html {
     let t = use_lab().texts;
     html! {
         <section class="legend-box" data-testid="legend" aria-label={t.t(Key::LegendButton)}>

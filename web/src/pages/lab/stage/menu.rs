@@ -24,7 +24,7 @@ const WIDTH: f64 = 280.0;
 const DISTANCE: f64 = 60.0;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct StageMenuProps {
     pub target: Target,
     /// Where that is on the stage.
     pub at: Point,
@@ -49,8 +49,8 @@ pub struct Props {
 }
 
 #[component]
-pub fn Menu(props: &Props) -> Html {
-    let Props { target, at, size, view, active_faults, .. } = props;
+pub fn Menu(props: &StageMenuProps) -> Html {
+    let StageMenuProps { target, at, size, view, active_faults, .. } = props;
     let (lab, node) = (use_lab(), use_node_ref());
 
     // The menu of a message goes with it, and has to give the focus back then.
@@ -114,8 +114,8 @@ fn take_focus(menu: &NodeRef) -> impl FnOnce() + use<> {
     move || focus(opener)
 }
 
-fn client_menu(lab: &Lab, client: ClientId, props: &Props) -> Html {
-    let Props { view, subject, home, movable_clients, .. } = props;
+fn client_menu(lab: &Lab, client: ClientId, props: &StageMenuProps) -> Html {
+    let StageMenuProps { view, subject, home, movable_clients, .. } = props;
     let t = &lab.texts;
     let known = view.clients.iter().find(|known| known.id == client);
     if let Some(ended) = known.filter(|known| known.ended) {
@@ -164,7 +164,7 @@ fn client_faults(t: &Texts, known: &ClientView) -> Html {
 }
 
 /// The messages that have all these ends. In the picture, the keyboard can't reach them, and a finger may miss.
-fn messages_at(t: &Texts, ends: &[Place], Props { messages, active_faults, .. }: &Props) -> Html {
+fn messages_at(t: &Texts, ends: &[Place], StageMenuProps { messages, active_faults, .. }: &StageMenuProps) -> Html {
     let has_ends = |flight: &&Flight| ends.iter().all(|end| [flight.from, flight.to].contains(end));
     let messages: Vec<Flight> = messages.iter().filter(has_ends).cloned().collect();
     html! { if !t.is_real && !messages.is_empty() { { message_list(t, &messages, active_faults) } } }
@@ -183,7 +183,7 @@ fn move_buttons(Lab { send, .. }: &Lab, offers: Vec<Offer>) -> Html {
     offers.into_iter().map(button).collect()
 }
 
-fn title(t: &Texts, Props { view, target, site, .. }: &Props) -> String {
+fn title(t: &Texts, StageMenuProps { view, target, site, .. }: &StageMenuProps) -> String {
     match *target {
         Target::Site(_) => site.as_ref().map_or_default(|site| capital(&failures::location(t, site))),
         Target::Server(id) => t.fill(Key::InspectorTitle, &[("id", &id)]),

@@ -22,7 +22,7 @@ use zebu_lab_model::pictures::stage::gestures::Gesture;
 use zebu_lab_model::pictures::stage::gestures::moves::MovableClient;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct StageProps {
     pub stage: Rc<Model>,
     pub clients: Vec<MovableClient>,
     /// As for a [`Picture`].
@@ -33,7 +33,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Stage(Props { stage, clients, glides, playhead, is_above_article }: &Props) -> Html {
+pub fn Stage(StageProps { stage, clients, glides, playhead, is_above_article }: &StageProps) -> Html {
     let Lab { texts, send } = use_lab();
     let (surface, redraw) = (use_node_ref(), use_force_update());
     let gesture = use_mut_ref(|| None::<Gesture>);

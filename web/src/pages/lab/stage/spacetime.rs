@@ -12,7 +12,7 @@ use zebu_lab_model::pictures::spacetime::Diagram;
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct SpaceTimeProps {
     pub diagram: Rc<Diagram>,
     pub pick: Option<Pick>,
     /// Acknowledgements that commit.
@@ -23,7 +23,7 @@ pub struct Props {
 
 /// The diagram with its scroll bar.
 #[component]
-pub fn SpaceTime(Props { diagram, pick, need, width }: &Props) -> Html {
+pub fn SpaceTime(SpaceTimeProps { diagram, pick, need, width }: &SpaceTimeProps) -> Html {
     let texts = &use_lab().texts;
     let (width, scroller) = (width.floor(), use_node_ref());
     let overflow = diagram.overflow(width);

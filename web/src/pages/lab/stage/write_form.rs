@@ -15,7 +15,7 @@ use zebu_lab_model::islands;
 use zebu_lab_model::texts::{Key, Texts};
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct WriteFormProps {
     pub client: ClientId,
     /// The znode whose value the servers show.
     pub subject: Option<String>,
@@ -25,7 +25,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
+pub fn WriteForm(WriteFormProps { client, subject, home, view }: &WriteFormProps) -> Html {
     let lab = use_lab();
     let Lab { texts: t, send } = &lab;
     // On real servers, the znode that was written last belongs to somebody's application.

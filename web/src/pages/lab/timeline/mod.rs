@@ -11,7 +11,7 @@ use zebu_lab_model::action::{Action, TimeAction};
 use zebu_lab_model::history::leaders::Leadership;
 use zebu_lab_model::pictures::bands::{Model, Stretch, WHOLE};
 use zebu_lab_model::pictures::colours::epoch_class;
-use zebu_lab_model::pictures::timeline::{Label, NamedMoment, Overview, Period, Tone};
+use zebu_lab_model::pictures::timeline::{Label, MomentTone, NamedMoment, Overview, Period};
 use zebu_lab_model::texts::{Key, Texts};
 
 /// With more servers than this the lanes are too thin for words.
@@ -23,7 +23,7 @@ const WIDTH_IN_TYPE: f64 = 72.0;
 const CLASSROOM_TYPE: f64 = 18.0;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct TimelineBarProps {
     pub overview: Overview,
     /// The moment in words.
     pub position: String,
@@ -33,14 +33,14 @@ pub struct Props {
 }
 
 #[component]
-pub fn TimelineBar(Props { overview, position, is_large, children }: &Props) -> Html {
+pub fn TimelineBar(TimelineBarProps { overview, position, is_large, children }: &TimelineBarProps) -> Html {
     let Lab { texts, send } = &use_lab();
     let (node, width) = use_width();
     let size = if *is_large { CLASSROOM_TYPE } else { (width / WIDTH_IN_TYPE).floor().clamp(TYPE.0, TYPE.1) };
     let labels = overview.labels(width, size);
     // Other ticks without a name would be taken for those of their neighbours.
-    let bookmarks = overview.moments.iter().filter(|named| named.tone == Tone::Bookmark);
-    let ticks = labels.iter().map(|label| label.of).filter(|named| named.tone != Tone::Bookmark).chain(bookmarks);
+    let bookmarks = overview.moments.iter().filter(|named| named.tone == MomentTone::Bookmark);
+    let ticks = labels.iter().map(|label| label.of).filter(|named| named.tone != MomentTone::Bookmark).chain(bookmarks);
     let ticks: Html = ticks.map(tick).collect();
 
     html! {

@@ -97,7 +97,7 @@ pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64) ->
 const INCIDENT: &str = "incident";
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct TimeMenuProps {
     pub servers: Vec<ServerId>,
     /// The epoch that a new leader has to pass.
     pub epoch: Epoch,
@@ -110,7 +110,7 @@ pub struct Props {
 
 /// Highlights, “run until”, bookmarks and undo.
 #[component]
-pub fn TimeMenu(Props { servers, epoch, bookmarks, highlights, incidents }: &Props) -> Html {
+pub fn TimeMenu(TimeMenuProps { servers, epoch, bookmarks, highlights, incidents }: &TimeMenuProps) -> Html {
     let is_empty = highlights.is_empty() && incidents.is_empty();
     let Lab { texts: t, send } = &use_lab();
     let (zxid, server) = (use_node_ref(), use_node_ref());

@@ -19,13 +19,13 @@ const PAN_STEP: f64 = 0.1;
 const CLICK_DISTANCE: f64 = 8.0;
 
 #[derive(Properties, PartialEq)]
-pub(super) struct Props {
+pub(super) struct GesturesProps {
     pub is_zoomed: bool,
     pub children: Html,
 }
 
 #[component]
-pub(super) fn Gestures(Props { is_zoomed, children }: &Props) -> Html {
+pub(super) fn Gestures(GesturesProps { is_zoomed, children }: &GesturesProps) -> Html {
     let Lab { send, .. } = use_lab();
     let (surface, pointers) = (use_node_ref(), use_mut_ref(Pointers::default));
     let on_pointer = {

@@ -24,7 +24,7 @@ const KINDS: [(&str, Key); 5] = [
 ];
 
 #[derive(Properties, PartialEq)]
-pub(super) struct Props {
+pub(super) struct PopoverProps {
     pub details: Details,
     /// The server whose znode it is.
     pub server: ServerId,
@@ -43,7 +43,7 @@ pub(super) struct Props {
 }
 
 #[component]
-pub(super) fn Popover(props: &Props) -> Html {
+pub(super) fn Popover(props: &PopoverProps) -> Html {
     let (lab, dialog, details) = (use_lab(), use_focus(), &props.details);
     let texts = &lab.texts;
     let form = Form {
@@ -118,7 +118,7 @@ struct Form {
 }
 
 impl Form {
-    fn view(&self, Props { details, clients, free, is_real, .. }: &Props) -> Html {
+    fn view(&self, PopoverProps { details, clients, free, is_real, .. }: &PopoverProps) -> Html {
         let texts = &self.lab.texts;
         let plain =
             |key, operation| button(texts.t(key), self.sender(Request::Plain(operation)).reform(MouseEvent::into));

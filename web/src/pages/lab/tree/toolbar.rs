@@ -9,13 +9,13 @@ use zebu_lab_model::geometry::Point;
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub(super) struct Props {
+pub(super) struct ToolbarProps {
     pub search: Option<String>,
     pub zoom: f64,
 }
 
 #[component]
-pub(super) fn Toolbar(Props { search, zoom }: &Props) -> Html {
+pub(super) fn Toolbar(ToolbarProps { search, zoom }: &ToolbarProps) -> Html {
     let Lab { texts, send } = use_lab();
     let button = |key: Key, icon: &'static str, action: TreeAction, is_useless: bool| {
         html! {

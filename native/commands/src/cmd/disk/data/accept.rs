@@ -14,7 +14,7 @@ use zebu_server::store::start::accept::Acceptance;
 use zebu_server::store::{kept, operator};
 
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct DataAcceptArgs {
     /// The zoo.cfg of the stopped server, or its directory.
     #[arg(value_name = "ZOO_CFG")]
     config: PathBuf,
@@ -28,7 +28,7 @@ pub struct Args {
     java: JavaArgs,
 }
 
-pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
+pub(super) fn run(out: &mut dyn Write, args: &DataAcceptArgs) -> Result<CheckStatus, Failed> {
     let cfg = read_config(&args.config, &args.java)?;
     let start = StartCfg::of(&cfg);
     let (mut dirs, _) =

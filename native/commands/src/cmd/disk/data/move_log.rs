@@ -10,7 +10,7 @@ use zebu_server::config_file::JavaArgs;
 use zebu_server::store::operator::move_log::LogMove;
 
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct DataMoveLogArgs {
     /// The zoo.cfg of the stopped server, or its directory. Its dataLogDir is set to DIR.
     #[arg(value_name = "ZOO_CFG")]
     config: PathBuf,
@@ -30,7 +30,7 @@ pub struct Args {
     java: JavaArgs,
 }
 
-pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
+pub(super) fn run(out: &mut dyn Write, args: &DataMoveLogArgs) -> Result<CheckStatus, Failed> {
     let cfg = read_config(&args.config, &args.java)?;
     let plan = LogMove::plan(&cfg, &args.dir, args.from.as_deref()).map_err(|e| e.to_string())?;
     let mut steps = Steps::new(out, args.json);

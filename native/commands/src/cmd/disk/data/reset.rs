@@ -22,7 +22,7 @@ use zebu_server::support::files;
 const COMMAND: &str = "zebu data reset";
 
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct DataResetArgs {
     /// The zoo.cfg of the stopped server, or its directory.
     #[arg(value_name = "ZOO_CFG")]
     config: PathBuf,
@@ -44,13 +44,13 @@ pub struct Args {
     java: JavaArgs,
 }
 
-impl Args {
+impl DataResetArgs {
     fn discards(&self) -> bool {
         self.discard || self.new
     }
 }
 
-pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
+pub(super) fn run(out: &mut dyn Write, args: &DataResetArgs) -> Result<CheckStatus, Failed> {
     require_access(&args.config).map_err(|e| e.to_string())?;
     let cfg = ZooCfg::review(&args.config, &args.java).and_then(|review| review.result).map_err(|e| e.to_string());
     let plan = plan(args, &cfg)?;
@@ -92,7 +92,7 @@ pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Faile
     steps.end(&next_step(args), facts)
 }
 
-fn plan(args: &Args, cfg: &Result<ZooCfg, Failed>) -> Result<Replacement, Failed> {
+fn plan(args: &DataResetArgs, cfg: &Result<ZooCfg, Failed>) -> Result<Replacement, Failed> {
     let folders = match cfg {
         Ok(cfg) => Folders::of(&cfg.data_dir, &cfg.data_log_dir),
         // A former member is no longer in its own list.
@@ -114,7 +114,7 @@ fn plan(args: &Args, cfg: &Result<ZooCfg, Failed>) -> Result<Replacement, Failed
 }
 
 /// What to do with the empty server. The configuration is read again, since its directory may only exist now.
-fn next_step(args: &Args) -> String {
+fn next_step(args: &DataResetArgs) -> String {
     let cfg = match read_config(&args.config, &args.java) {
         Ok(cfg) => StartCfg::of(&cfg),
         Err(_) if is_removed(&args.config) => {

@@ -19,7 +19,7 @@ use zebu_server::support::files::{self, FileError};
 const MAX_ATTEMPTS: usize = 3;
 
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct DataVerifyArgs {
     /// The server's zoo.cfg, or its data directory.
     #[arg(value_name = "ZOO_CFG|DATADIR")]
     dir: PathBuf,
@@ -92,7 +92,7 @@ fn check_server(cfg: &ZooCfg) -> Result<(Vec<String>, Outlook), Failed> {
     Ok((checks.damaged, try_start(&folders, &Server::Configured(StartCfg::of(cfg)))?))
 }
 
-pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
+pub(super) fn run(out: &mut dyn Write, args: &DataVerifyArgs) -> Result<CheckStatus, Failed> {
     let location = match Location::find(&args.dir, args.log_dir.as_deref()) {
         Ok(location) => location,
         Err(LocationError::New { location, .. }) => return report_new(out, &location, args),
@@ -134,7 +134,7 @@ pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Faile
 }
 
 /// A new server has no files to check.
-fn report_new(out: &mut dyn Write, location: &Location, args: &Args) -> Result<CheckStatus, Failed> {
+fn report_new(out: &mut dyn Write, location: &Location, args: &DataVerifyArgs) -> Result<CheckStatus, Failed> {
     let outlook = match &location.config {
         Some(file) => outlook_without_files(file, &args.java)?,
         None => try_start(&location.folders, &Server::Unknown(RecoveryCfg::default()))?,
@@ -147,7 +147,7 @@ fn report_new(out: &mut dyn Write, location: &Location, args: &Args) -> Result<C
 }
 
 /// A start creates a folder that doesn't exist, so there is a verdict although nothing can be checked.
-fn report_missing_folder(out: &mut dyn Write, file: &Path, args: &Args) -> Result<(), Failed> {
+fn report_missing_folder(out: &mut dyn Write, file: &Path, args: &DataVerifyArgs) -> Result<(), Failed> {
     let outlook = outlook_without_files(file, &args.java)?;
 
     // The command's own error follows.

@@ -1,7 +1,7 @@
 //! Sends the last responses of a connection, and makes sure that closing it doesn't discard them.
 
 use super::sizes::LINGER;
-use super::stream::{Stream, send};
+use super::stream::{ClientStream, send};
 use super::{Connection, spare};
 use crate::clients::client_conns::Transport;
 use std::time::Instant;
@@ -28,7 +28,7 @@ impl Connection {
 
     /// Sends the remaining bytes. If the client may still send something, then waits a moment for it to close the
     /// connection. Closing a connection with unread bytes would reset it and could discard the response.
-    pub async fn finish(&mut self, stream: &mut impl Stream) {
+    pub async fn finish(&mut self, stream: &mut impl ClientStream) {
         spare::shrink(&mut self.out);
         let must_linger = !self.has_sent_everything();
         let ending = async {
@@ -54,7 +54,7 @@ impl Connection {
 }
 
 /// Reads until the client closes the connection, or has sent too much.
-async fn discard_input(stream: &mut impl Stream) -> std::io::Result<()> {
+async fn discard_input(stream: &mut impl ClientStream) -> std::io::Result<()> {
     let mut buffer = [0; DISCARD_BUFFER_BYTES];
     let mut discarded = 0;
     while discarded < MAX_DISCARDED_BYTES {

@@ -2,7 +2,7 @@
 //! after a burst of requests has enlarged them.
 
 use super::Connection;
-use super::stream::WriteError;
+use super::stream::SendError;
 use crate::clients::memory::{Pressure, SMALL_USAGE_BYTES, Usage};
 use crate::clients::refusal_log::Reason;
 use crate::context::ServerContext;
@@ -73,13 +73,13 @@ impl Connection {
         self.has_reported && self.context.conns.memory().pressure() != Pressure::None
     }
 
-    pub(super) fn stop_if_evicted(&self) -> Result<(), WriteError> {
-        if self.handle.is_evicted() { Err(WriteError::Evicted) } else { Ok(()) }
+    pub(super) fn stop_if_evicted(&self) -> Result<(), SendError> {
+        if self.handle.is_evicted() { Err(SendError::Evicted) } else { Ok(()) }
     }
 
     /// Lets the other tasks run. A connection that was evicted for its memory ends instead. Its memory no longer
     /// counts, so the other tasks would allocate as much again while it is still in use.
-    pub(super) async fn pass_turn(&mut self) -> Result<(), WriteError> {
+    pub(super) async fn pass_turn(&mut self) -> Result<(), SendError> {
         self.stop_if_evicted()?;
         self.turn.pass().await;
         self.stop_if_evicted()

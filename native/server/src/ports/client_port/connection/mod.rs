@@ -57,7 +57,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 use steps::{ConnectionStep, Steps};
-use stream::{Stream, WriteError};
+use stream::{ClientStream, SendError};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{sleep, sleep_until};
 use tracing::{debug, trace};
@@ -220,7 +220,7 @@ impl Connection {
     }
 
     /// Serves the client until either side closes the connection. Leaves the last responses to the caller.
-    pub async fn serve(&mut self, stream: &mut impl Stream) -> Served {
+    pub async fn serve(&mut self, stream: &mut impl ClientStream) -> Served {
         let remote = self.handle.remote;
         // One timer for the whole connection. Moving it to a later time is cheap, and setting a new one is not.
         let mut timer = pin!(sleep_until(self.opened.into()));
@@ -304,19 +304,19 @@ impl Connection {
         Served::Ended
     }
 
-    fn write_failed(&self, error: WriteError) {
+    fn write_failed(&self, error: SendError) {
         match error {
-            WriteError::Io(e) => {
+            SendError::Io(e) => {
                 debug!("client {}: {e}", self.handle.remote);
                 self.count_drop();
             }
-            WriteError::Evicted => {}
-            WriteError::SlowReader => self.log_refusal(Reason::SlowReader, error),
+            SendError::Evicted => {}
+            SendError::SlowReader => self.log_refusal(Reason::SlowReader, error),
         }
     }
 
     /// Does all that can be done without more input.
-    async fn work(&mut self, stream: &mut impl Stream) -> Result<(), WriteError> {
+    async fn work(&mut self, stream: &mut impl ClientStream) -> Result<(), SendError> {
         self.turn.resume();
         self.stop_if_evicted()?;
         if self.may_have_evicted_others() {

@@ -1,7 +1,7 @@
 //! The first bytes of a connection, which may be a four-letter word instead of a frame.
 
 use super::Connection;
-use super::stream::Stream;
+use super::stream::ClientStream;
 use crate::clients::refusal_log::Reason;
 use crate::monitoring::four_letter;
 use bytes::Bytes;
@@ -62,14 +62,19 @@ impl Connection {
     }
 
     /// Answers a four-letter word and closes the connection.
-    pub(super) async fn answer_word(&mut self, stream: &mut impl Stream, word: [u8; 4], argument: Option<[u8; 8]>) {
+    pub(super) async fn answer_word(
+        &mut self,
+        stream: &mut impl ClientStream,
+        word: [u8; 4],
+        argument: Option<[u8; 8]>,
+    ) {
         self.count_request(&word);
         let answer = four_letter::answer(&self.context, word, argument, self.id()).await;
         self.send_last(stream, answer).await;
     }
 
     /// Sends the server's view and closes the connection.
-    pub(super) async fn answer_view(&mut self, stream: &mut impl Stream) {
+    pub(super) async fn answer_view(&mut self, stream: &mut impl ClientStream) {
         self.count_request(view::REQUEST.as_bytes());
         let answer = four_letter::view(&self.context, self.handle.transport).await;
         self.send_last(stream, answer).await;
@@ -83,7 +88,7 @@ impl Connection {
         });
     }
 
-    async fn send_last(&mut self, stream: &mut impl Stream, answer: String) {
+    async fn send_last(&mut self, stream: &mut impl ClientStream, answer: String) {
         self.out = Bytes::from(answer).into();
         match self.write(stream).await {
             Ok(_) => self.finish(stream).await,

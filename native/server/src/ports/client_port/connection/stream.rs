@@ -9,12 +9,12 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 /// A byte stream with or without TLS.
-pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+pub trait ClientStream: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> ClientStream for S {}
 
 /// Why responses can't be written.
 #[derive(Debug, thiserror::Error)]
-pub enum WriteError {
+pub enum SendError {
     /// The connection broke.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -27,7 +27,7 @@ pub enum WriteError {
 }
 
 /// Writes and flushes all bytes.
-pub async fn send(stream: &mut impl Stream, bytes: &[u8]) -> io::Result<()> {
+pub async fn send(stream: &mut impl ClientStream, bytes: &[u8]) -> io::Result<()> {
     stream.write_all(bytes).await?;
     stream.flush().await
 }
@@ -44,7 +44,7 @@ pub enum Moved {
 
 /// Writes as much as possible after the first `written` bytes. If nothing can be written, reads into `ahead`.
 pub fn poll_move(
-    stream: &mut impl Stream,
+    stream: &mut impl ClientStream,
     out: &[u8],
     written: &mut usize,
     ahead: Option<&mut BytesMut>,

@@ -27,7 +27,7 @@ use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
 
 impl Connection {
     /// Serves the client until either side closes the connection.
-    async fn run(mut self, mut stream: impl Stream) {
+    async fn run(mut self, mut stream: impl ClientStream) {
         if self.serve(&mut stream).await == Served::Closing {
             self.finish(&mut stream).await;
         }
@@ -516,7 +516,7 @@ async fn a_connection_that_is_closed_for_its_memory_does_not_finish_a_long_respo
 
     // No write has to wait for this client.
     let (mut own, _client) = duplex(LARGE);
-    assert!(matches!(connection.work(&mut own).await, Err(WriteError::Evicted)));
+    assert!(matches!(connection.work(&mut own).await, Err(SendError::Evicted)));
     assert!(connection.steps.listing().is_some());
 }
 

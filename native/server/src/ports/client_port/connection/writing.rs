@@ -1,7 +1,7 @@
 //! Sends responses to a client that may read slowly, and keeps receiving meanwhile.
 
 use super::sizes::{LARGE_BACKLOG_BYTES, LINGER, WRITE_BYTES};
-use super::stream::{Moved, Stream, WriteError, poll_move};
+use super::stream::{ClientStream, Moved, SendError, poll_move};
 use super::{Connection, spare};
 use std::future::poll_fn;
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ impl Connection {
     ///
     /// # Errors
     /// The connection broke, or the client neither read nor sent anything for too long.
-    pub(super) async fn write(&mut self, stream: &mut impl Stream) -> Result<bool, WriteError> {
+    pub(super) async fn write(&mut self, stream: &mut impl ClientStream) -> Result<bool, SendError> {
         let silence_limit = self.silence_limit().max(LINGER);
         let mut written = 0;
         let mut last_progress = Instant::now();
@@ -87,7 +87,7 @@ impl Connection {
                 // Most writes don't wait, and then no timer is created.
                 () = async { sleep_until(wake_at.into()).await } => {
                     if Instant::now() >= limit {
-                        return Err(WriteError::SlowReader);
+                        return Err(SendError::SlowReader);
                     }
                     self.measure_listing(unread_since);
                     self.report(Some(unread_since));

@@ -1,12 +1,12 @@
 //! What the yellow mark is on. There is one mark, and it follows the headline.
 
 use super::fates;
-use super::grid::{Cell, Column, Status};
+use super::grid::{Cell, Column, EntryStatus};
 use crate::follow::message::Meaning;
 use crate::history::outcomes::OutcomeKind;
 use crate::history::waves::WaveKind;
 use crate::islands::Island;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::Flight;
 
@@ -33,14 +33,14 @@ impl Attention {
         match self {
             Attention::Column(zxid) => cell.zxid == zxid && !cell.status.is_gone(),
             Attention::Copies(first, last) => (first..=last).contains(&cell.zxid) && !cell.status.is_gone(),
-            Attention::Conflict(zxid) => cell.zxid.counter() == zxid.counter() && cell.status == Status::Applied,
+            Attention::Conflict(zxid) => cell.zxid.counter() == zxid.counter() && cell.status == EntryStatus::Applied,
             Attention::Gone => cell.status.is_gone(),
             Attention::Votes { .. } => false,
         }
     }
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(super) fn attention(&self, islands: &[Island<'_>], columns: &[Column<'_>]) -> Option<Attention> {
         let told = || islands.iter().filter(|island| self.scene.options.follows || self.is_on_told_side(island));
         let votes = told().find_map(|island| self.last_comparison(island));

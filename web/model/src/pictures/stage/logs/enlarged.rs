@@ -9,7 +9,7 @@ use crate::islands::Island;
 use crate::pictures::diagrams::roster::{self, Rows};
 use crate::pictures::diagrams::sheet::{self, Sheet};
 use crate::pictures::log_entries;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::pictures::stage::regions::{COUNT, EPOCHS, TITLE};
 use crate::texts::Key;
 use zebu_core::id::Zxid;
@@ -20,7 +20,7 @@ const ROW: f64 = 2.8;
 /// The title and the key need this width, however few columns there are.
 const KEY_WIDTH: f64 = 31.0;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(in crate::pictures::stage) fn enlarged_logs(&mut self, islands: &[Island<'_>]) -> Group {
         let scene = self.scene;
         let columns = grid::columns(scene);

@@ -1,7 +1,7 @@
 //! The boxes of the entries. A new one comes from its server, or in a repair from the leader's row.
 
-use super::grid::{Cell, Position, Status};
-use super::table::{Scale, Table};
+use super::grid::{Cell, EntryStatus, LogPosition};
+use super::table::{LogScale, Table};
 use crate::action::Action;
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::parts::{self, EntryState};
@@ -12,7 +12,7 @@ use crate::geometry::{Area, Point};
 use crate::pictures::colours::epoch_class;
 use crate::pictures::diagrams::sheet::Sheet;
 use crate::pictures::log_entries::{self, find};
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::texts::Key;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
@@ -23,18 +23,18 @@ use zebu_core::sim::view::{DisplayState, ServerView};
 const FALL: f64 = 5.0;
 
 /// The look of a status, and the text that explains it.
-pub(super) fn look(status: Status) -> (EntryState, Key) {
+pub(super) fn look(status: EntryStatus) -> (EntryState, Key) {
     match status {
-        Status::Applied => (EntryState::Committed, Key::LogsApplied),
-        Status::Committed => (EntryState::Proposed, Key::LogsUnapplied),
-        Status::Proposed => (EntryState::Proposed, Key::LogsProposed),
-        Status::Void | Status::Removed => (EntryState::Discarded, Key::LogsDiscarded),
-        Status::Erased => (EntryState::Discarded, Key::LogsErased),
-        Status::InSnapshot => (EntryState::InSnapshot, Key::LogsSnapshot),
+        EntryStatus::Applied => (EntryState::Committed, Key::LogsApplied),
+        EntryStatus::Committed => (EntryState::Proposed, Key::LogsUnapplied),
+        EntryStatus::Proposed => (EntryState::Proposed, Key::LogsProposed),
+        EntryStatus::Void | EntryStatus::Removed => (EntryState::Discarded, Key::LogsDiscarded),
+        EntryStatus::Erased => (EntryState::Discarded, Key::LogsErased),
+        EntryStatus::InSnapshot => (EntryState::InSnapshot, Key::LogsSnapshot),
     }
 }
 
-impl<'a> Canvas<'a> {
+impl<'a> StageCanvas<'a> {
     /// For texts that get smaller type before they are shortened.
     pub(super) fn sheet(&self, size: f64, free: Area) -> Sheet<'a> {
         let small = (size * 0.8).round().max(self.scene.smallest_type);
@@ -53,7 +53,7 @@ impl<'a> Canvas<'a> {
                 let Some(cell) = column.cell(server.id) else { continue };
                 let area = table.cell(*row, *across);
                 self.entry_places.insert((server.id, cell.zxid), area.middle());
-                if cell.status == Status::InSnapshot {
+                if cell.status == EntryStatus::InSnapshot {
                     continue;
                 }
 
@@ -71,11 +71,18 @@ impl<'a> Canvas<'a> {
         entries
     }
 
-    fn entry(&self, table: &Table<'_>, server: &ServerView, position: Position, cell: &Cell<'_>, area: Area) -> Group {
+    fn entry(
+        &self,
+        table: &Table<'_>,
+        server: &ServerView,
+        position: LogPosition,
+        cell: &Cell<'_>,
+        area: Area,
+    ) -> Group {
         let key = format!("{}-{}", server.id, cell.zxid);
         let entry = match table.scale {
-            Scale::Part => parts::entry(&key, area, table.type_size, look(cell.status).0, &cell.content),
-            Scale::Enlarged => self.card(&self.sheet(table.type_size, area), &key, server, position, cell),
+            LogScale::Part => parts::entry(&key, area, table.type_size, look(cell.status).0, &cell.content),
+            LogScale::Enlarged => self.card(&self.sheet(table.type_size, area), &key, server, position, cell),
         };
 
         let highlight = self.scene.highlight;
@@ -87,20 +94,20 @@ impl<'a> Canvas<'a> {
     }
 
     /// An entry that fills the sheet, with a second line if that has room.
-    fn card(&self, sheet: &Sheet<'_>, key: &str, server: &ServerView, position: Position, cell: &Cell<'_>) -> Group {
+    fn card(&self, sheet: &Sheet<'_>, key: &str, server: &ServerView, position: LogPosition, cell: &Cell<'_>) -> Group {
         let (texts, zxid, area) = (self.scene.texts, cell.zxid, sheet.free);
         let (state, meaning) = look(cell.status);
         let acks = self.ack_count(server, zxid);
 
         let mut main = cell.content.clone();
         let details = match position {
-            Position::Zxid(_) if cell.status.is_gone() => vec![texts.t(meaning)],
-            Position::Zxid(_) => acks.clone(),
-            Position::Index(_) | Position::Removed(_) if sheet.has_two_lines(area) => {
+            LogPosition::Zxid(_) if cell.status.is_gone() => vec![texts.t(meaning)],
+            LogPosition::Zxid(_) => acks.clone(),
+            LogPosition::Index(_) | LogPosition::Removed(_) if sheet.has_two_lines(area) => {
                 let term = texts.fill(Key::RosterTerm, &[("n", &zxid.epoch())]);
                 vec![format!("{zxid} · {term}"), zxid.to_string()]
             }
-            Position::Index(_) | Position::Removed(_) => {
+            LogPosition::Index(_) | LogPosition::Removed(_) => {
                 main = format!("{zxid} {main}");
                 Vec::new()
             }
@@ -108,7 +115,7 @@ impl<'a> Canvas<'a> {
         let detail = details.iter().find(|words| sheet.fits(words, area.width() - sheet.size * 0.5));
 
         let mut card = sheet.card(key, area, state, &main, detail.map_or("", String::as_str));
-        if cell.status == Status::Committed {
+        if cell.status == EntryStatus::Committed {
             card.add(parts::tick(area, sheet.size));
         }
         let count = acks.first().map_or_default(|words| format!(" · {words}"));
@@ -138,7 +145,7 @@ impl<'a> Canvas<'a> {
     fn add_snapshot(&self, entries: &mut Group, table: &Table<'_>, server: &ServerView, row: Area) {
         let cells: Vec<_> = table.columns.iter().map(|(column, across)| (column.cell(server.id), *across)).collect();
         let epoch_of =
-            |cell: Option<&Cell<'_>>| Some(cell.filter(|cell| cell.status == Status::InSnapshot)?.zxid.epoch());
+            |cell: Option<&Cell<'_>>| Some(cell.filter(|cell| cell.status == EntryStatus::InSnapshot)?.zxid.epoch());
 
         for run in cells.chunk_by(|(one, _), (next, _)| epoch_of(*one) == epoch_of(*next)) {
             let (Some((cell, first)), Some((_, last))) = (run.first(), run.last()) else { continue };
@@ -166,7 +173,7 @@ impl<'a> Canvas<'a> {
     ) {
         let (texts, sheet) = (self.scene.texts, self.sheet(table.type_size, area));
         let inside = Area::around(Point::default(), area.width() - sheet.size * 0.7, area.height());
-        if table.scale == Scale::Enlarged {
+        if table.scale == LogScale::Enlarged {
             let whole = texts.fill(Key::LogsSnapshotUpto, &[("zxid", &server.snapshot)]);
             let names = [whole.clone(), texts.t(Key::LogsSnapshot)];
             snapshot.label = Some(whole);

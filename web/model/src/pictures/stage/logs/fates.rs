@@ -4,7 +4,7 @@ use crate::history::outcomes::{Outcome, OutcomeKind, Write};
 use crate::pictures::Scene;
 use crate::pictures::diagrams::events;
 use crate::pictures::log_entries::{self, find};
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::trace::step::StepValue;
@@ -22,7 +22,7 @@ pub struct Removal<'a> {
     pub is_by_crash: bool,
 }
 
-impl<'a> Canvas<'a> {
+impl<'a> StageCanvas<'a> {
     /// A write that a leader has just made this server drop.
     pub(in crate::pictures::stage) fn dropped(&self, server: &ServerView) -> Option<Removal<'a>> {
         let removals = removals(self.scene, server);

@@ -15,7 +15,7 @@ const MAX_REMOVED: usize = 3;
 
 /// What the entries of a column have in common.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Position {
+pub enum LogPosition {
     Zxid(Zxid),
     /// In Raft, entries of different terms compete for an index. It counts from 1.
     Index(usize),
@@ -25,7 +25,7 @@ pub enum Position {
 
 /// How far an entry has come at one server.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Status {
+pub enum EntryStatus {
     Applied,
     /// Only other servers know that it is committed.
     Committed,
@@ -39,10 +39,10 @@ pub enum Status {
     InSnapshot,
 }
 
-impl Status {
+impl EntryStatus {
     /// Whether the entry has left the log.
     pub fn is_gone(self) -> bool {
-        matches!(self, Status::Removed | Status::Erased)
+        matches!(self, EntryStatus::Removed | EntryStatus::Erased)
     }
 }
 
@@ -50,13 +50,13 @@ pub struct Cell<'a> {
     pub zxid: Zxid,
     /// `None` if no server remembers it.
     pub transaction: Option<&'a Transaction>,
-    pub status: Status,
+    pub status: EntryStatus,
     /// Its words, which the table chooses by its room.
     pub content: String,
 }
 
 pub struct Column<'a> {
-    pub position: Position,
+    pub position: LogPosition,
     pub cells: Vec<(ServerId, Cell<'a>)>,
     /// In type sizes: what it needs for other words than those of its cells.
     pub least_width: f64,
@@ -67,7 +67,7 @@ impl<'a> Column<'a> {
         self.cells.iter().find(|(id, _)| *id == server).map(|(_, cell)| cell)
     }
 
-    pub fn has(&self, status: Status) -> bool {
+    pub fn has(&self, status: EntryStatus) -> bool {
         self.cells.iter().any(|(_, cell)| cell.status == status)
     }
 
@@ -91,13 +91,13 @@ pub fn columns<'a>(scene: &Scene<'a>) -> Vec<Column<'a>> {
     positions.into_iter().map(column).filter(|column| !column.cells.is_empty()).collect()
 }
 
-fn indexes(scene: &Scene<'_>) -> Vec<Position> {
+fn indexes(scene: &Scene<'_>) -> Vec<LogPosition> {
     let longest = scene.view.servers.iter().map(|server| server.log.len()).max().unwrap_or(0);
-    let indexes = (longest.saturating_sub(MAX_SHOWN) + 1..=longest).map(Position::Index);
-    indexes.chain((0..MAX_REMOVED).map(Position::Removed)).collect()
+    let indexes = (longest.saturating_sub(MAX_SHOWN) + 1..=longest).map(LogPosition::Index);
+    indexes.chain((0..MAX_REMOVED).map(LogPosition::Removed)).collect()
 }
 
-fn zxids(logs: &[(&ServerView, Vec<Removal<'_>>)]) -> Vec<Position> {
+fn zxids(logs: &[(&ServerView, Vec<Removal<'_>>)]) -> Vec<LogPosition> {
     let mut zxids = BTreeSet::new();
     for (server, _) in logs {
         zxids.extend(server.log.iter().rev().take(MAX_SHOWN).map(|cell| cell.zxid));
@@ -111,19 +111,28 @@ fn zxids(logs: &[(&ServerView, Vec<Removal<'_>>)]) -> Vec<Position> {
     // What has just left a log is news, however many entries have come after it.
     let mut shown: BTreeSet<Zxid> = zxids.iter().skip(zxids.len().saturating_sub(MAX_SHOWN)).copied().collect();
     shown.extend(logs.iter().flat_map(|(_, gone)| gone.iter().take(MAX_SHOWN)).map(|removal| removal.zxid));
-    shown.iter().copied().map(Position::Zxid).collect()
+    shown.iter().copied().map(LogPosition::Zxid).collect()
 }
 
-fn cell<'a>(scene: &Scene<'a>, server: &'a ServerView, gone: &[Removal<'a>], position: Position) -> Option<Cell<'a>> {
+fn cell<'a>(
+    scene: &Scene<'a>,
+    server: &'a ServerView,
+    gone: &[Removal<'a>],
+    position: LogPosition,
+) -> Option<Cell<'a>> {
     let logged = |entry: &'a LogCell| (entry.zxid, Some(&*entry.transaction), status(scene, server, entry));
     let removed = |removal: &Removal<'a>| {
-        (removal.zxid, Some(removal.transaction), if removal.is_by_crash { Status::Erased } else { Status::Removed })
+        (
+            removal.zxid,
+            Some(removal.transaction),
+            if removal.is_by_crash { EntryStatus::Erased } else { EntryStatus::Removed },
+        )
     };
 
     let (zxid, transaction, status) = match position {
-        Position::Index(index) => logged(server.log.get(index - 1)?),
-        Position::Removed(index) => removed(gone.get(index)?),
-        Position::Zxid(zxid) => match (find(server, zxid), gone.iter().find(|removal| removal.zxid == zxid)) {
+        LogPosition::Index(index) => logged(server.log.get(index - 1)?),
+        LogPosition::Removed(index) => removed(gone.get(index)?),
+        LogPosition::Zxid(zxid) => match (find(server, zxid), gone.iter().find(|removal| removal.zxid == zxid)) {
             (Some(entry), _) => logged(entry),
             (None, Some(removal)) => removed(removal),
             (None, None) => (zxid, log_entries::transaction(scene, zxid), status_outside_memory(scene, server, zxid)?),
@@ -132,22 +141,22 @@ fn cell<'a>(scene: &Scene<'a>, server: &'a ServerView, gone: &[Removal<'a>], pos
     Some(Cell { zxid, transaction, status, content: String::new() })
 }
 
-fn status(scene: &Scene<'_>, server: &ServerView, entry: &LogCell) -> Status {
+fn status(scene: &Scene<'_>, server: &ServerView, entry: &LogCell) -> EntryStatus {
     let has_applied = |server: &ServerView| find(server, entry.zxid).is_some_and(|own| own.committed);
     // With a broken rule, an entry of Raft that contradicts a committed one may still win. It counts until it is removed.
     let is_void = server.protocol.as_ref().is_some_and(|own| own.raft.is_none() && own.void.contains(&entry.zxid));
     if entry.committed {
-        Status::Applied
+        EntryStatus::Applied
     } else if is_void {
-        Status::Void
+        EntryStatus::Void
     } else if scene.view.servers.iter().any(has_applied) {
-        Status::Committed
+        EntryStatus::Committed
     } else {
-        Status::Proposed
+        EntryStatus::Proposed
     }
 }
 
-fn status_outside_memory(scene: &Scene<'_>, server: &ServerView, zxid: Zxid) -> Option<Status> {
+fn status_outside_memory(scene: &Scene<'_>, server: &ServerView, zxid: Zxid) -> Option<EntryStatus> {
     if lacks(server, zxid) || leader_lacks(scene, zxid) {
         return None;
     }
@@ -160,7 +169,8 @@ fn status_outside_memory(scene: &Scene<'_>, server: &ServerView, zxid: Zxid) -> 
             || other.log.iter().any(|cell| cell.committed && proves(cell.zxid))
     };
     // Of a real server, `snapshot` is only where its reports begin.
-    let status = if zxid <= server.snapshot && scene.mirror.is_none() { Status::InSnapshot } else { Status::Applied };
+    let status =
+        if zxid <= server.snapshot && scene.mirror.is_none() { EntryStatus::InSnapshot } else { EntryStatus::Applied };
     servers_now_and_before(scene).any(is_committed).then_some(status)
 }
 

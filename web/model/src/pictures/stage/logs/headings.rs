@@ -1,15 +1,15 @@
 //! The words above the columns.
 
-use super::grid::{Column, Position};
-use super::table::{Scale, Table};
+use super::grid::{Column, LogPosition};
+use super::table::{LogScale, Table};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::colours::epoch_class;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::texts::Key;
 use zebu_core::id::Zxid;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// The name of each epoch, above its columns.
     pub(super) fn epochs(&self, table: &Table<'_>, heading: Area) -> Group {
         let mut epochs = Group::new("epochs", "");
@@ -26,7 +26,7 @@ impl Canvas<'_> {
             // The first name may begin above the servers' numbers.
             let room = right - if index == 0 { heading.left } else { first.left };
 
-            let word = if matches!(column.position, Position::Removed(_)) { Key::LogsRemoved } else { word };
+            let word = if matches!(column.position, LogPosition::Removed(_)) { Key::LogsRemoved } else { word };
             let name = text::first_fitting(
                 &[&self.scene.texts.fill(word, &[("n", &epoch)]), &epoch.to_string(), ""],
                 size,
@@ -44,17 +44,19 @@ impl Canvas<'_> {
     /// The zxid of each column. Where Raft's entries name their own zxids, it has its index.
     pub(super) fn positions(&self, table: &Table<'_>, heading: Area) -> Group {
         let texts = self.scene.texts;
-        let size = if table.scale == Scale::Enlarged { table.type_size } else { self.side_type() };
+        let size = if table.scale == LogScale::Enlarged { table.type_size } else { self.side_type() };
         let sheet = self.sheet(size, heading);
         let mut positions = Group::new("positions", "");
         for (column, across) in &table.columns {
-            let zxid = column.common_zxid().filter(|_| table.scale == Scale::Part);
+            let zxid = column.common_zxid().filter(|_| table.scale == LogScale::Part);
             let (key, class, title) = match (column.position, zxid) {
-                (Position::Zxid(zxid), _) | (Position::Index(_) | Position::Removed(_), Some(zxid)) => {
+                (LogPosition::Zxid(zxid), _) | (LogPosition::Index(_) | LogPosition::Removed(_), Some(zxid)) => {
                     (zxid.to_string(), epoch_class(zxid.epoch()), zxid.to_string())
                 }
-                (Position::Index(index), None) => (index.to_string(), "", texts.fill(Key::LogsIndex, &[("n", &index)])),
-                (Position::Removed(index), None) => {
+                (LogPosition::Index(index), None) => {
+                    (index.to_string(), "", texts.fill(Key::LogsIndex, &[("n", &index)]))
+                }
+                (LogPosition::Removed(index), None) => {
                     (format!("removed-{index}"), "diagram-alarm", texts.t(Key::LogsRemoved))
                 }
             };

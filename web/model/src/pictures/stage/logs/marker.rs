@@ -5,10 +5,10 @@ use super::table::Table;
 use crate::drawing::{Group, parts, point};
 use crate::geometry::Area;
 use crate::pictures::colours::candidate_class;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use zebu_core::id::ServerId;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(super) fn marker(&self, table: &Table<'_>) -> Group {
         let size = self.side_type();
         let mut layer = Group::new("marker", "");

@@ -15,23 +15,23 @@ mod table;
 mod tests;
 mod votes;
 
-use super::Canvas;
+use super::StageCanvas;
 use super::regions::{self, COUNT, EPOCHS, TITLE};
 use crate::action::View;
 use crate::drawing::{Anchor, Group, point, text};
-use crate::follow::rules::Topic;
+use crate::follow::rules::RulesTopic;
 use crate::geometry::Area;
 use crate::islands::Island;
 use crate::pictures::diagrams::roster;
-use crate::pictures::diagrams::sheet::Tally;
+use crate::pictures::diagrams::sheet::SheetTally;
 use crate::pictures::log_entries;
 use crate::texts::Key;
-use grid::Status;
-use table::{Scale, Table};
+use grid::EntryStatus;
+use table::{LogScale, Table};
 use zebu_core::id::Zxid;
 use zebu_core::sim::view::{DisplayState, ServerView};
 
-impl<'a> Canvas<'a> {
+impl<'a> StageCanvas<'a> {
     /// The logs as a part of the stage.
     pub(super) fn logs(&mut self, islands: &[Island<'_>], mut area: Area) -> Group {
         let size = self.regions.type_size;
@@ -67,7 +67,7 @@ impl<'a> Canvas<'a> {
     pub(super) fn shows_zxids(&self) -> bool {
         self.scene.options.details
             || self.deployment.is_some()
-            || matches!(self.topic(), Some(Topic::Election | Topic::Recovery))
+            || matches!(self.topic(), Some(RulesTopic::Election | RulesTopic::Recovery))
     }
 
     /// Whether the words above the picture name an entry that could not be found otherwise.
@@ -92,7 +92,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// The sentence, and the copies that it is about.
-    fn raft_warning(&self) -> Option<(String, Option<Tally<'a>>)> {
+    fn raft_warning(&self) -> Option<(String, Option<SheetTally<'a>>)> {
         let scene = self.scene;
         if !log_entries::is_raft(scene) {
             return None;
@@ -106,7 +106,7 @@ impl<'a> Canvas<'a> {
         if copies.len() < leader.quorum || zxid.epoch() >= leader.epoch || scene.is_asking {
             return None;
         }
-        let tally = Tally { answered: copies, need: leader.quorum, voters: roster::voters(scene.view) };
+        let tally = SheetTally { answered: copies, need: leader.quorum, voters: roster::voters(scene.view) };
         Some((scene.texts.fill(Key::LogsEarlierTerm, &[("zxid", zxid)]), Some(tally)))
     }
 
@@ -142,13 +142,13 @@ impl<'a> Canvas<'a> {
     fn has_older(&self, table: &Table<'_>, server: &ServerView) -> bool {
         let oldest = table.cells_of(server.id).next().map(|(cell, _)| cell);
         // Enlarged, an empty row says where its log ends, and a snapshot is one box for all that came before.
-        if table.scale == Scale::Enlarged && oldest.is_none_or(|cell| cell.status == Status::InSnapshot) {
+        if table.scale == LogScale::Enlarged && oldest.is_none_or(|cell| cell.status == EntryStatus::InSnapshot) {
             return false;
         }
 
         let oldest = oldest.map(|cell| cell.zxid);
         let is_older = |zxid: Zxid| zxid > Zxid::ZERO && oldest.is_none_or(|oldest| zxid < oldest);
-        let counts_sessions = self.shows_zxids() || table.scale == Scale::Enlarged;
+        let counts_sessions = self.shows_zxids() || table.scale == LogScale::Enlarged;
         let first = server.log.iter().find(|cell| counts_sessions || !cell.transaction.is_session());
 
         // A server forgets the start of a long log, but counters have no gaps.

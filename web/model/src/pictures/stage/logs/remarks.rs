@@ -2,7 +2,7 @@
 
 use super::fates;
 use super::repair::{self, Span};
-use super::table::{Scale, Table};
+use super::table::{LogScale, Table};
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::follow::message::Meaning;
@@ -13,7 +13,7 @@ use crate::live::knowledge;
 use crate::pictures::colours::candidate_class;
 use crate::pictures::diagrams::{events, roster};
 use crate::pictures::log_entries;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::pictures::stage::server::vote_of;
 use crate::texts::Key;
 use zebu_core::id::Zxid;
@@ -22,7 +22,7 @@ use zebu_core::sim::view::protocol::StepKind;
 use zebu_core::sim::view::{DisplayState, Flight, Place, ServerView};
 use zebu_core::stream::message::Transaction;
 
-struct Remark {
+struct LogRemark {
     class: &'static str,
     /// From the longest to the shortest. The first that has room is written, so none is ever cut off.
     wordings: Vec<String>,
@@ -30,30 +30,30 @@ struct Remark {
     detail: String,
 }
 
-impl Remark {
-    fn new(class: &'static str, words: String) -> Remark {
-        Remark { class, wordings: vec![words], detail: String::new() }
+impl LogRemark {
+    fn new(class: &'static str, words: String) -> LogRemark {
+        LogRemark { class, wordings: vec![words], detail: String::new() }
     }
 
-    fn or_shorter(mut self, words: String) -> Remark {
+    fn or_shorter(mut self, words: String) -> LogRemark {
         self.wordings.push(words);
         self
     }
 }
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(super) fn remarks(&self, islands: &[Island<'_>], table: &Table<'_>) -> Group {
         let mut remarks = Group::new("remarks", "");
         for island in islands {
             let open = self.open_entry(island);
             for server in &island.servers {
                 let Some(row) = table.row(server.id) else { continue };
-                let span = if table.scale == Scale::Enlarged { repair::span(self.scene, server) } else { None };
+                let span = if table.scale == LogScale::Enlarged { repair::span(self.scene, server) } else { None };
                 let remark = match span {
                     Some(span) => {
                         remarks.add(frame(table, server, row, &span));
                         let class = if span.is_repair { "good-text" } else { "bold-text" };
-                        Some(Remark { detail: span.detail, ..Remark::new(class, span.title) })
+                        Some(LogRemark { detail: span.detail, ..LogRemark::new(class, span.title) })
                     }
                     None => self.remark(server, island, open, table.scale),
                 };
@@ -71,15 +71,15 @@ impl Canvas<'_> {
         islands.iter().any(|island| {
             island.servers.iter().any(|server| {
                 repair::span(self.scene, server).is_some()
-                    || self.remark(server, island, self.open_entry(island), Scale::Enlarged).is_some()
+                    || self.remark(server, island, self.open_entry(island), LogScale::Enlarged).is_some()
             })
         })
     }
 
-    fn written(&self, table: &Table<'_>, server: &ServerView, row: Area, remark: &Remark) -> Group {
+    fn written(&self, table: &Table<'_>, server: &ServerView, row: Area, remark: &LogRemark) -> Group {
         let size = self.side_type();
         // The arrow between two compared logs passes before the words.
-        let gap = size * if table.scale == Scale::Enlarged && vote_of(server).is_none() { 0.7 } else { 1.1 };
+        let gap = size * if table.scale == LogScale::Enlarged && vote_of(server).is_none() { 0.7 } else { 1.1 };
         let start = point(row.right + gap, row.middle().y);
         let room = table.area.right - start.x + size * 0.3;
         let colour = vote_of(server).map_or("e0", |vote| candidate_class(vote.leader));
@@ -89,7 +89,7 @@ impl Canvas<'_> {
         let sheet = self.sheet(size, area);
         let smallest = (size * 0.8).ceil().max(self.scene.smallest_type);
         if let Some(words) = remark.wordings.iter().find(|words| text::width(words, smallest) <= room) {
-            let has_detail = table.scale == Scale::Enlarged && sheet.fits(&remark.detail, room);
+            let has_detail = table.scale == LogScale::Enlarged && sheet.fits(&remark.detail, room);
             let detail = if has_detail { remark.detail.as_str() } else { "" };
             sheet.write_pair(&mut group, area, Anchor::Start, (remark.class, words), ("", detail));
         }
@@ -97,28 +97,34 @@ impl Canvas<'_> {
     }
 
     /// The most important thing that there is to say about a log.
-    fn remark(&self, server: &ServerView, island: &Island<'_>, open: Option<Zxid>, scale: Scale) -> Option<Remark> {
+    fn remark(
+        &self,
+        server: &ServerView,
+        island: &Island<'_>,
+        open: Option<Zxid>,
+        scale: LogScale,
+    ) -> Option<LogRemark> {
         let t = self.scene.texts;
         if server.state != DisplayState::Down && !knowledge::has_details(self.scene.mirror, server.id) {
-            return Some(Remark::new("soft-text", t.t(Key::ServerUnknown)));
+            return Some(LogRemark::new("soft-text", t.t(Key::ServerUnknown)));
         }
         if self.has_lost_data(server) {
-            return Some(Remark::new("alarm-text", t.t(Key::FilesDamaged)));
+            return Some(LogRemark::new("alarm-text", t.t(Key::FilesDamaged)));
         }
         if let Some(reason) = self.reason_for_vote(server, island) {
-            return Some(Remark::new("epoch-text", reason));
+            return Some(LogRemark::new("epoch-text", reason));
         }
         if let Some(removal) = self.removal_remark(server, scale) {
             return Some(removal);
         }
         if let Some(promise) = self.promise(server) {
             let short = t.fill(Key::LogsPromised, &[("n", &server.accepted)]);
-            return Some(Remark::new("bold-text", promise).or_shorter(short));
+            return Some(LogRemark::new("bold-text", promise).or_shorter(short));
         }
         // Enlarged, the server's name says so.
-        if server.state == DisplayState::Down && scale == Scale::Part && !self.has_logged_commit(server) {
+        if server.state == DisplayState::Down && scale == LogScale::Part && !self.has_logged_commit(server) {
             let is_unknown = knowledge::is_unknown(self.scene.mirror, server.id);
-            return Some(Remark::new(
+            return Some(LogRemark::new(
                 "soft-text",
                 t.t(if is_unknown { Key::ServerUnknown } else { Key::ServerStopped }),
             ));
@@ -126,7 +132,7 @@ impl Canvas<'_> {
         self.fate_remark(server, scale).or_else(|| self.work_remark(server, open))
     }
 
-    fn removal_remark(&self, server: &ServerView, scale: Scale) -> Option<Remark> {
+    fn removal_remark(&self, server: &ServerView, scale: LogScale) -> Option<LogRemark> {
         let removals = fates::removals(self.scene, server);
         let removal =
             removals.iter().filter(|removal| !removal.transaction.is_session()).max_by_key(|removal| removal.zxid)?;
@@ -139,7 +145,7 @@ impl Canvas<'_> {
     }
 
     /// A write in this log that waits for a majority, or one that has outlived its leader.
-    fn fate_remark(&self, server: &ServerView, scale: Scale) -> Option<Remark> {
+    fn fate_remark(&self, server: &ServerView, scale: LogScale) -> Option<LogRemark> {
         let t = self.scene.texts;
         // While messages are followed, the remarks are about the disks.
         if self.keeps_answer() || self.is_under_load() || self.scene.options.follows {
@@ -152,9 +158,9 @@ impl Canvas<'_> {
                 self.about_write("bold-text", [Key::LogsWaits, Key::LogsWaitsShort], &entry.transaction, scale)
             } else {
                 // Its leader has given up, so nobody waits for its ACKs.
-                Remark::new("bold-text", t.t(Key::LogsUncommitted))
+                LogRemark::new("bold-text", t.t(Key::LogsUncommitted))
             };
-            return Some(Remark { detail: t.t(Key::LogsWaitsWhy), ..remark });
+            return Some(LogRemark { detail: t.t(Key::LogsWaitsWhy), ..remark });
         }
 
         if roster::leader(self.scene.view)?.id != server.id {
@@ -163,51 +169,57 @@ impl Canvas<'_> {
         self.survival_remark(scale)
     }
 
-    fn survival_remark(&self, scale: Scale) -> Option<Remark> {
+    fn survival_remark(&self, scale: LogScale) -> Option<LogRemark> {
         let t = self.scene.texts;
         let survivors = fates::survivors(self.scene);
         let names: Vec<String> = survivors.iter().map(|write| self.name_of(&write.transaction, scale)).collect();
         let remark = match names.as_slice() {
             [] => return None,
-            [write] => Remark::new("good-text", t.fill(Key::LogsSurvived, &[("write", write)])),
-            _ => Remark {
+            [write] => LogRemark::new("good-text", t.fill(Key::LogsSurvived, &[("write", write)])),
+            _ => LogRemark {
                 detail: names.join(", "),
-                ..Remark::new("good-text", t.fill(Key::SummaryCommitted, &[("n", &names.len())]))
+                ..LogRemark::new("good-text", t.fill(Key::SummaryCommitted, &[("n", &names.len())]))
             },
         };
         Some(remark.or_shorter(t.t(Key::LogsSurvivedShort)))
     }
 
-    fn about_write(&self, class: &'static str, [long, short]: [Key; 2], write: &Transaction, scale: Scale) -> Remark {
+    fn about_write(
+        &self,
+        class: &'static str,
+        [long, short]: [Key; 2],
+        write: &Transaction,
+        scale: LogScale,
+    ) -> LogRemark {
         let t = self.scene.texts;
-        Remark::new(class, t.fill(long, &[("write", &self.name_of(write, scale))])).or_shorter(t.t(short))
+        LogRemark::new(class, t.fill(long, &[("write", &self.name_of(write, scale))])).or_shorter(t.t(short))
     }
 
-    fn name_of(&self, write: &Transaction, scale: Scale) -> String {
+    fn name_of(&self, write: &Transaction, scale: LogScale) -> String {
         match scale {
-            Scale::Part => self.content(write),
-            Scale::Enlarged => log_entries::label(self.scene.texts, write),
+            LogScale::Part => self.content(write),
+            LogScale::Enlarged => log_entries::label(self.scene.texts, write),
         }
     }
 
     /// What its disk is doing, or has just done.
-    fn work_remark(&self, server: &ServerView, open: Option<Zxid>) -> Option<Remark> {
+    fn work_remark(&self, server: &ServerView, open: Option<Zxid>) -> Option<LogRemark> {
         let t = self.scene.texts;
         if let Some(key) = open.and_then(|zxid| self.progress(server, zxid)) {
-            return Some(Remark::new("soft-text", t.t(key)));
+            return Some(LogRemark::new("soft-text", t.t(key)));
         }
         if self.is_being_written(server, server.logged) && !self.is_under_load() {
-            return Some(Remark::new("soft-text", t.t(Key::StageWriting)));
+            return Some(LogRemark::new("soft-text", t.t(Key::StageWriting)));
         }
         if self.has_logged_commit(server) {
-            return Some(Remark::new("bold-text", t.t(Key::StageLoggedCommit)).or_shorter(t.t(Key::CommitCommit)));
+            return Some(LogRemark::new("bold-text", t.t(Key::StageLoggedCommit)).or_shorter(t.t(Key::CommitCommit)));
         }
         if let Some(repair) = self.repair(server) {
-            return Some(Remark::new("bold-text", repair));
+            return Some(LogRemark::new("bold-text", repair));
         }
 
         let is_empty = server.logged == Zxid::ZERO && server.log.is_empty() && self.scene.mirror.is_none();
-        is_empty.then(|| Remark::new("soft-text", t.t(Key::LogsEmpty)))
+        is_empty.then(|| LogRemark::new("soft-text", t.t(Key::LogsEmpty)))
     }
 
     /// The decision of a coordinator of two-phase commit is on its disk, but is no entry.

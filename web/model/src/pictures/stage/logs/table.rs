@@ -1,13 +1,13 @@
 //! Which entries have room in the logs, what they say, and where they stand. Constants are in type sizes.
 
 use super::attention::Attention;
-use super::grid::{Cell, Column, Position, Status};
+use super::grid::{Cell, Column, EntryStatus, LogPosition};
 use crate::drawing::{point, text};
-use crate::follow::rules::Topic;
+use crate::follow::rules::RulesTopic;
 use crate::geometry::Area;
 use crate::pictures::diagrams::roster;
 use crate::pictures::diagrams::sheet::Sheet;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::pictures::{Scene, log_entries};
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::ServerView;
@@ -30,7 +30,7 @@ pub(super) const AROUND_ENLARGED: f64 = OLDER + REMARKS + 1.8;
 pub(super) const MAX_STRETCH: f64 = 2.2;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Scale {
+pub(super) enum LogScale {
     /// Beside the servers.
     Part,
     /// The whole picture.
@@ -38,7 +38,7 @@ pub(super) enum Scale {
 }
 
 pub(super) struct Table<'a> {
-    pub scale: Scale,
+    pub scale: LogScale,
     /// The room of all rows, with their remarks.
     pub area: Area,
     /// Each row reaches from the first to the last column.
@@ -53,7 +53,7 @@ pub(super) struct Table<'a> {
 
 impl<'a> Table<'a> {
     pub fn in_part(
-        canvas: &mut Canvas<'a>,
+        canvas: &mut StageCanvas<'a>,
         columns: Vec<Column<'a>>,
         attention: Option<Attention>,
         area: Area,
@@ -62,7 +62,7 @@ impl<'a> Table<'a> {
         let smallest = canvas.scene.smallest_type;
         let mut columns = part_columns(canvas, columns);
 
-        let remarks = if canvas.topic() == Some(Topic::Recovery) { PROMISES } else { REMARKS };
+        let remarks = if canvas.topic() == Some(RulesTopic::Recovery) { PROMISES } else { REMARKS };
         let remarks = (remarks * canvas.side_type()).min(area.width() * 0.36).max(REMARKS * smallest);
 
         let pitch = area.height() / servers.len() as f64;
@@ -84,13 +84,13 @@ impl<'a> Table<'a> {
         let size = size_for(needed + OLDER + ENTRY.0).min(pitch / 2.0).max(least);
 
         let left = area.left + size * before;
-        let mut table = Table::empty(Scale::Part, area, size, attention);
+        let mut table = Table::empty(LogScale::Part, area, size, attention);
         table.place(servers.iter().collect(), columns, Area { left, right: area.right - remarks, ..area }, 0.0);
         table
     }
 
     pub fn enlarged(
-        canvas: &Canvas<'a>,
+        canvas: &StageCanvas<'a>,
         sheet: &Sheet<'_>,
         columns: Vec<Column<'a>>,
         attention: Option<Attention>,
@@ -101,12 +101,12 @@ impl<'a> Table<'a> {
         let remarks = canvas.side_type() * if sheet.is_narrow { NARROW_REMARKS } else { REMARKS + 0.6 };
         let room = Area { left: area.left + sheet.size * (OLDER - 0.4), right: area.right - remarks, ..area };
 
-        let mut table = Table::empty(Scale::Enlarged, area, sheet.size, attention);
+        let mut table = Table::empty(LogScale::Enlarged, area, sheet.size, attention);
         table.place(servers, columns, room, if has_remarks { 0.0 } else { remarks });
         table
     }
 
-    fn empty(scale: Scale, area: Area, type_size: f64, attention: Option<Attention>) -> Table<'a> {
+    fn empty(scale: LogScale, area: Area, type_size: f64, attention: Option<Attention>) -> Table<'a> {
         Table { scale, area, rows: Vec::new(), columns: Vec::new(), has_newer: false, attention, type_size }
     }
 
@@ -115,7 +115,7 @@ impl<'a> Table<'a> {
         let size = self.type_size;
         self.has_newer = leave_out(&mut columns, self.attention, servers.len(), (room.width() + spare) / size);
 
-        let most = if self.scale == Scale::Enlarged { MAX_STRETCH } else { 1.0 };
+        let most = if self.scale == LogScale::Enlarged { MAX_STRETCH } else { 1.0 };
         let unit = size * (room.width() / size / needed_width(&columns)).min(most).max(1.0);
         let mut left = room.left;
         for (pitch, column) in pitches(&columns).into_iter().zip(columns) {
@@ -138,12 +138,12 @@ impl<'a> Table<'a> {
         self.columns.iter().filter_map(move |(column, across)| Some((column.cell(id)?, *across)))
     }
 
-    pub fn has(&self, status: Status) -> bool {
+    pub fn has(&self, status: EntryStatus) -> bool {
         self.columns.iter().any(|(column, _)| column.has(status))
     }
 
     pub fn cell(&self, row: Area, column: Area) -> Area {
-        let tallest = self.type_size * if self.scale == Scale::Enlarged { 2.6 } else { 1.9 };
+        let tallest = self.type_size * if self.scale == LogScale::Enlarged { 2.6 } else { 1.9 };
         Area::around(point(column.middle().x, row.middle().y), column.width(), (row.height() * 0.82).min(tallest))
     }
 }
@@ -158,7 +158,7 @@ fn leave_out(columns: &mut Vec<Column<'_>>, kept: Option<Attention>, servers: us
 
     let mut has_newer = false;
     while columns.len() > 1 && needed_width(columns) > room {
-        let spare = columns.iter().rposition(|column| matches!(column.position, Position::Removed(1..)));
+        let spare = columns.iter().rposition(|column| matches!(column.position, LogPosition::Removed(1..)));
         let is_fork = is_fate && columns.len() > 2 && is_shared(&columns[0]) && !is_shared(&columns[1]);
         if let Some(spare) = spare.filter(|_| columns.len() <= FEW_COLUMNS) {
             // The log itself matters more than a complete list of what was removed.
@@ -182,7 +182,7 @@ fn has_series(columns: &[Column<'_>], path: Option<&str>) -> bool {
 }
 
 /// Beside the servers, an entry says what its token says.
-fn part_columns<'a>(canvas: &Canvas<'a>, mut columns: Vec<Column<'a>>) -> Vec<Column<'a>> {
+fn part_columns<'a>(canvas: &StageCanvas<'a>, mut columns: Vec<Column<'a>>) -> Vec<Column<'a>> {
     let shows_zxids = canvas.shows_zxids();
     columns.retain(|column| shows_zxids || !is_old_session(canvas.scene, column));
 
@@ -202,7 +202,7 @@ fn part_columns<'a>(canvas: &Canvas<'a>, mut columns: Vec<Column<'a>>) -> Vec<Co
 }
 
 /// Enlarged, an entry has its path, and its column is wide enough for its zxid.
-pub(super) fn enlarged_columns<'a>(canvas: &Canvas<'a>, mut columns: Vec<Column<'a>>) -> Vec<Column<'a>> {
+pub(super) fn enlarged_columns<'a>(canvas: &StageCanvas<'a>, mut columns: Vec<Column<'a>>) -> Vec<Column<'a>> {
     let scene = canvas.scene;
     if let Some(first) = columns.iter().position(|column| scene.options.details || !is_settled_session(scene, column)) {
         columns.drain(..first);
@@ -210,7 +210,7 @@ pub(super) fn enlarged_columns<'a>(canvas: &Canvas<'a>, mut columns: Vec<Column<
 
     for column in &mut columns {
         // An entry of Raft has its zxid and its term inside.
-        let beside_zxid = if matches!(column.position, Position::Zxid(_)) { 0.5 } else { 3.1 };
+        let beside_zxid = if matches!(column.position, LogPosition::Zxid(_)) { 0.5 } else { 3.1 };
         for (_, cell) in &mut column.cells {
             cell.content = cell.transaction.map_or_else(|| "…".into(), |write| log_entries::label(scene.texts, write));
             column.least_width = column.least_width.max(text::width(&cell.zxid.to_string(), 1.0) + beside_zxid);
@@ -239,7 +239,9 @@ fn is_old_session(scene: &Scene<'_>, column: &Column<'_>) -> bool {
 
 /// A session that every server has in its log tells nothing.
 fn is_settled_session(scene: &Scene<'_>, column: &Column<'_>) -> bool {
-    is_plain_session(scene, column) && column.cells.len() == scene.view.servers.len() && !column.has(Status::InSnapshot)
+    is_plain_session(scene, column)
+        && column.cells.len() == scene.view.servers.len()
+        && !column.has(EntryStatus::InSnapshot)
 }
 
 /// Whether a column opens or ends a session, and no lesson asks for it.

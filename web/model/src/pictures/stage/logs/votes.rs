@@ -5,7 +5,7 @@ use crate::follow::reaction::Consequence;
 use crate::history::waves::WaveKind;
 use crate::islands::Island;
 use crate::pictures::diagrams::events;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::pictures::stage::server::vote_of;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
@@ -13,7 +13,7 @@ use zebu_core::protocol_event::{ProtocolEvent, VoteCriterion};
 use zebu_core::sim::view::ServerView;
 use zebu_core::wire::notification::Vote;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// Whether the votes of an island are the story. Beside a leader or without a majority they decide nothing, and
     /// would only draw the eye away.
     fn tells_election(&self, island: &Island<'_>) -> bool {

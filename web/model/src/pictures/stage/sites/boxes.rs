@@ -5,7 +5,7 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::islands::Island;
 use crate::pictures::colours::epoch_class;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::pictures::stage::layout::{IslandPlace, METER};
 use crate::pictures::stage::site_plan::{NAME, ROW};
 use crate::texts::Key;
@@ -17,7 +17,7 @@ use zebu_core::sim::view::DisplayState;
 /// With more clients in a site, a dot stands for several.
 const MAX_DOTS: u32 = 8;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(in crate::pictures::stage) fn sites(&mut self, deployment: &Deployment, islands: &[Island<'_>]) -> Group {
         let mut layer = Group::new("sites", "");
 

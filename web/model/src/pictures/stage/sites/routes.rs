@@ -3,7 +3,7 @@
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::islands::are_linked;
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::pictures::stage::site_plan::LEVEL;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
@@ -11,7 +11,7 @@ use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::Route;
 use zebu_core::sim::timed_fault::FailureSpec;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// A line below each two sites of a row.
     pub(super) fn routes(&mut self) -> Group {
         let (areas, size) = (&self.layout.sites.areas, self.small_type());

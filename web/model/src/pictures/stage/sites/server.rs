@@ -2,20 +2,24 @@
 
 use crate::drawing::text;
 use crate::islands::are_linked;
-use crate::pictures::stage::Canvas;
-use crate::pictures::stage::server::Line;
+use crate::pictures::stage::StageCanvas;
+use crate::pictures::stage::server::ServerLine;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::DeployedServer;
 use zebu_core::sim::view::{DisplayState, ServerView};
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// Its host, its weight and its state.
-    pub(in crate::pictures::stage) fn deployed_lines(&self, server: &ServerView, member: &DeployedServer) -> Vec<Line> {
+    pub(in crate::pictures::stage) fn deployed_lines(
+        &self,
+        server: &ServerView,
+        member: &DeployedServer,
+    ) -> Vec<ServerLine> {
         let room = self.room_for_words();
         let fitting = |[long, short]: &[String; 2]| (text::first_fitting(&[long, short], self.small_type(), room), "");
 
-        let mut lines: Vec<Line> = self.settings(member).iter().map(fitting).collect();
+        let mut lines: Vec<ServerLine> = self.settings(member).iter().map(fitting).collect();
         if server.state != DisplayState::Down {
             lines.push(self.state_line(server, room));
         }

@@ -27,7 +27,7 @@ const SMALL_SIGN: f64 = 0.4;
 
 /// The instant that is drawn.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Playhead {
+pub struct DrawnMoment {
     /// Simulated microseconds.
     pub now: f64,
     /// With reduced motion, a message stands in the middle of its way.
@@ -111,12 +111,12 @@ impl Traffic {
 
     /// The share of its journey that an entry has to cover between two instants. It is then in its log before its ACK
     /// leaves.
-    pub fn haste(&self, before: Playhead, now: Playhead) -> f64 {
+    pub fn haste(&self, before: DrawnMoment, now: DrawnMoment) -> f64 {
         (now.now - before.now) / self.shortest_sync.max(1.0)
     }
 
     /// A picture with the messages on top of it.
-    pub fn over(&self, picture: &Group, playhead: Playhead) -> Rc<Group> {
+    pub fn over(&self, picture: &Group, playhead: DrawnMoment) -> Rc<Group> {
         let mut layer = Group::new("messages", "packets");
         layer.path("receded-messages", self.dots(playhead));
         // Dots are painted first, so that none lies on a sign.
@@ -155,7 +155,7 @@ impl Traffic {
     }
 
     /// Whether each token has room for its sign. Where two of one sender meet all the same, the less important is a dot.
-    fn rooms(&self, playhead: Playhead) -> Vec<bool> {
+    fn rooms(&self, playhead: DrawnMoment) -> Vec<bool> {
         // Of the messages that pile up at a cut, the newest is the news.
         let (lost, mut order): (Vec<_>, Vec<_>) =
             self.tokens.iter().enumerate().partition(|(_, token)| token.way.barrier.is_some());
@@ -174,7 +174,7 @@ impl Traffic {
     }
 
     /// One path, because there can be hundreds.
-    fn dots(&self, playhead: Playhead) -> String {
+    fn dots(&self, playhead: DrawnMoment) -> String {
         let mut path = String::new();
         for way in self.dots.iter().filter(|way| !way.is_stopped(playhead)) {
             let at = way.place(playhead);
@@ -185,7 +185,7 @@ impl Traffic {
     }
 
     /// Each wave has its label beside the first of its tokens that has room for it.
-    fn labels(&self, playhead: Playhead) -> Group {
+    fn labels(&self, playhead: DrawnMoment) -> Group {
         let size = self.type_size;
         let mut taken = self.taken.clone();
         for token in &self.tokens {
@@ -215,11 +215,11 @@ impl Token {
         is_together && self.way.barrier.is_none() && other.way.barrier.is_none()
     }
 
-    fn area(&self, playhead: Playhead, size: f64) -> Area {
+    fn area(&self, playhead: DrawnMoment, size: f64) -> Area {
         Area::around(self.way.place(playhead), self.width, size * signs::HEIGHT)
     }
 
-    fn draw(&self, playhead: Playhead, size: f64, has_room: bool) -> Group {
+    fn draw(&self, playhead: DrawnMoment, size: f64, has_room: bool) -> Group {
         let at = self.way.place(playhead);
         let mut group = Group::new(self.id, "packet")
             .class(&self.class)
@@ -245,7 +245,7 @@ impl Token {
     }
 
     /// The places for its label, first those beside its way.
-    fn places_for(&self, words: &str, playhead: Playhead, size: f64) -> impl Iterator<Item = Area> {
+    fn places_for(&self, words: &str, playhead: DrawnMoment, size: f64) -> impl Iterator<Item = Area> {
         const LEVEL: [(f64, f64); 2] = [(1.0, 0.0), (-1.0, 0.0)];
         const UPRIGHT: [(f64, f64); 2] = [(0.0, -1.0), (0.0, 1.0)];
         const SLANTED: [(f64, f64); 6] = [(0.7, -1.0), (-0.7, -1.0), (0.7, 1.0), (-0.7, 1.0), (0.0, -2.0), (0.0, 2.0)];
@@ -291,7 +291,7 @@ impl Way {
         Way { from: self.from.ahead(self.to, clearance), to: self.to.ahead(self.from, clearance), ..self }
     }
 
-    fn share(&self, playhead: Playhead) -> f64 {
+    fn share(&self, playhead: DrawnMoment) -> f64 {
         let passed = ((playhead.now - self.sent) / (self.due - self.sent).max(1.0)).clamp(0.0, 1.0);
         match (self.barrier, self.held) {
             (Some(barrier), _) if playhead.is_reduced => barrier,
@@ -302,11 +302,11 @@ impl Way {
         }
     }
 
-    fn is_stopped(&self, playhead: Playhead) -> bool {
+    fn is_stopped(&self, playhead: DrawnMoment) -> bool {
         self.barrier.is_some_and(|barrier| self.share(playhead) >= barrier)
     }
 
-    fn place(&self, playhead: Playhead) -> Point {
+    fn place(&self, playhead: DrawnMoment) -> Point {
         self.from.towards(self.to, self.share(playhead))
     }
 }

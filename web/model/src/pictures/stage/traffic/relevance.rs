@@ -11,12 +11,12 @@ use zebu_core::time::Instant;
 use zebu_core::wire::notification::Vote;
 
 /// A vote, with the arrival and the id of its message. Of equal votes, the first to arrive is greatest.
-type Offer = (Vote, Reverse<(Instant, u64)>);
+type ArrivingVote = (Vote, Reverse<(Instant, u64)>);
 
 pub(super) struct Relevance<'a> {
     view: &'a WorldView,
     /// The best vote that is on its way to each server.
-    best_offers: BTreeMap<Place, Offer>,
+    best_offers: BTreeMap<Place, ArrivingVote>,
 }
 
 impl<'a> Relevance<'a> {

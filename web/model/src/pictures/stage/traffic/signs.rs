@@ -4,7 +4,7 @@ use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::message::Meaning;
 use crate::geometry::{Area, Point};
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use zebu_core::client::command_line;
 use zebu_core::sim::view::Flight;
 use zebu_core::stream::message::{Message, Subject, Transaction};
@@ -15,7 +15,7 @@ pub(super) const HEIGHT: f64 = 1.55;
 /// The most characters of a value that are shown, as in an entry.
 const VALUE_LENGTH: usize = 12;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     /// The sign around its origin, and its width. `write` is the text in the box of a write.
     pub(super) fn sign(&self, message: &Message, write: Option<&str>, size: f64) -> (Group, f64) {
         let meaning = Meaning::of(message);

@@ -8,7 +8,7 @@ use crate::follow::Presentation;
 use crate::follow::message::Meaning;
 use crate::follow::wording::Wording;
 use crate::pictures::colours::{candidate_class, epoch_class};
-use crate::pictures::stage::Canvas;
+use crate::pictures::stage::StageCanvas;
 use crate::texts::{Key, messages};
 use std::rc::Rc;
 use zebu_core::collections::BTreeSet;
@@ -27,7 +27,7 @@ const LONGEST_WRITE: f64 = 4.5;
 const WAITING: f64 = 0.12;
 const ARRIVED: f64 = 0.8;
 
-impl Canvas<'_> {
+impl StageCanvas<'_> {
     pub(in crate::pictures::stage) fn traffic(&self) -> Traffic {
         let mut traffic = Traffic {
             taken: self.taken.clone(),

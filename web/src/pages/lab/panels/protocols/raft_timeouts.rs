@@ -13,7 +13,7 @@ use zebu_lab_model::route::{RunAddress, Settings, Source, TIMEOUT};
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
-pub struct Props {
+pub struct RaftTimeoutsProps {
     /// The options of this run.
     pub options: RaftOptions,
     pub servers: usize,
@@ -21,7 +21,7 @@ pub struct Props {
 
 /// Two sliders, and what to expect of their values.
 #[component]
-pub fn RaftTimeouts(Props { options, servers }: &Props) -> Html {
+pub fn RaftTimeouts(RaftTimeoutsProps { options, servers }: &RaftTimeoutsProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     // While a slider moves, its run has not begun yet.
     let moving = use_state(|| None::<ElectionTimeout>);
