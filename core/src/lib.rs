@@ -173,7 +173,10 @@
 //! * Delays, lost connections and crashes can stop progress, but don't undo a committed write.
 //! * After `Halt`, a server takes no further part in the protocol.
 //!
-//! Items that are hidden from this documentation are internals or old names. A new driver doesn't need them.
+//! # What is stable
+//!
+//! The items that this page names keep compiling, unless the changelog has an upgrade step. Their enums may get new
+//! variants, so a `match` needs a wildcard arm. All other items can change in any release.
 #![no_std]
 
 #[doc(inline)]

@@ -281,6 +281,7 @@ fn show(effect: &Effect) -> String {
             Record::Install { zxid, .. } => format!("install {zxid}"),
             Record::DiskIntact => "trust the disk".into(),
             Record::Membership(members) => format!("members {}", members.last_seen().version()),
+            other => panic!("this test has no name for {other:?}"),
         },
         Effect::SendHistory { request, .. } => format!("send history: {request:?}"),
         Effect::Compact { upto } => format!("compact {upto}"),
@@ -293,11 +294,13 @@ fn show(effect: &Effect) -> String {
             }
             ToClient::Event(_) => "tell client: event".into(),
             ToClient::Close(why) => format!("close client: {why:?}"),
+            other => panic!("this test has no name for {other:?}"),
         },
         Effect::Serving(Some(_)) => "serve".into(),
         Effect::Serving(None) => "serve no more".into(),
         Effect::Halt(why) => format!("halt: {why}"),
         Effect::Report(_) => "note".into(),
+        other => panic!("this test has no name for {other:?}"),
     }
 }
 

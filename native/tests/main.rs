@@ -10,3 +10,4 @@ mod failure_links;
 mod processes;
 mod replay;
 mod simulation;
+mod stable_items;

@@ -109,6 +109,13 @@ fn run_tests(mut command: Command, packages: &[&str], filter: &[&str], progress:
     Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, read))
 }
 
+/// Checks the stable items of the libraries, and the programs that use them. CI does both as a part of `unit` and `doc`.
+pub fn api(progress: &ProgressLine) -> Result<Outcome> {
+    let mut outcome = run_tests(quick_cargo(), &NATIVE_CRATES, &["stable_items"], progress)?;
+    outcome.add(doc(progress)?);
+    Ok(outcome)
+}
+
 /// Runs the examples in the documentation, and the example programs.
 pub fn doc(progress: &ProgressLine) -> Result<Outcome> {
     program::for_tests(progress)?;

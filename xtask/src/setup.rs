@@ -12,7 +12,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::progress::ProgressLine;
 use crate::run;
-use crate::workspace::{cargo, read_text, root, target};
+use crate::workspace::{read_text, root, target};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -97,22 +97,6 @@ pub fn python(progress: &ProgressLine) -> Result<PathBuf> {
 pub fn linter(name: &str, progress: &ProgressLine) -> Result<PathBuf> {
     let python = python_with("linters", ".ci/requirements.txt", None, progress)?;
     Ok(python.with_file_name(name))
-}
-
-/// Builds cargo-semver-checks, unless it is on the PATH. Its version must know the format of the compiler's rustdoc.
-///
-/// # Errors
-/// It can't be built.
-pub fn semver_checks(progress: &ProgressLine) -> Result<PathBuf> {
-    let home = target().join("test-tools/semver-checks");
-    let program = on_path("cargo-semver-checks").unwrap_or_else(|| home.join("bin/cargo-semver-checks"));
-    if !program.is_file() {
-        let mut install = cargo();
-        install.args(["install", "--locked", "--debug", "cargo-semver-checks@0.52.0", "--root"]).arg(&home);
-        install.env_remove("CARGO_TARGET_DIR").env("CARGO_PROFILE_DEV_DEBUG", "0");
-        run::require_success(&mut install, progress, COMMAND_TIMEOUT * 2)?;
-    }
-    Ok(program)
 }
 
 /// The Python of the virtual environment `name`, which contains the packages of a requirements file. The packages of the

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 /// that is described in `zab/extras/lost_data/mod.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
 pub enum DiskIntegrity {
     /// The disk has everything that was acknowledged.
     #[serde(rename = "whole")]

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 /// A request to the driver.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Effect {
     /// Send a notification on the election connection. It may be lost. A newer one to the same server replaces one that
     /// is still waiting.
@@ -106,6 +107,7 @@ impl Serving {
 
 /// Something to write to storage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Record {
     /// Append a transaction: header, body and digest, as in PROPOSAL.
     Txn {
@@ -139,6 +141,7 @@ pub enum Record {
 
 /// A message from the server to a client connection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum ToClient {
     /// The answer to the handshake. With timeout 0, the session has expired, and the connection is closed afterwards.
     Connected(ConnectResponse),

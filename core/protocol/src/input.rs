@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 /// An event outside the core.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Input {
     /// The deadline from [`crate::server::Server::next_deadline`] has passed.
     Tick,
@@ -126,6 +127,7 @@ pub enum Input {
 
 /// A client's request to the server. Requests of one connection are answered in order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Submission {
     /// The handshake, for a new or an existing session.
     Connect(ConnectRequest),
@@ -177,7 +179,46 @@ pub enum Submission {
     Filler,
 }
 
+/// What a client wants to have changed.
+#[derive(Clone, Copy, Debug)]
+pub struct ClientWrite<'a> {
+    /// The session that asks.
+    pub session: SessionId,
+    /// The operation.
+    pub op: OpCode,
+    /// The encoded request, without its header.
+    pub body: &'a Bytes,
+    /// The identities of the client.
+    pub auth: &'a [Id],
+}
+
 impl Submission {
+    /// The number of the request, if the server will reply with it.
+    pub fn xid(&self) -> Option<i32> {
+        match self {
+            Submission::Write { xid, .. }
+            | Submission::Sync { xid, .. }
+            | Submission::Read { xid, .. }
+            | Submission::Refused { xid, .. } => Some(*xid),
+            Submission::Connect(_) | Submission::Gone | Submission::Filler => None,
+        }
+    }
+
+    /// The write that it asks for. The audit log relies on this, so a new kind of submission needs its own arm.
+    pub fn write(&self) -> Option<ClientWrite<'_>> {
+        match self {
+            Submission::Write { session, op, body, auth, .. } => {
+                Some(ClientWrite { session: *session, op: *op, body, auth })
+            }
+            Submission::Connect(_)
+            | Submission::Sync { .. }
+            | Submission::Read { .. }
+            | Submission::Refused { .. }
+            | Submission::Gone
+            | Submission::Filler => None,
+        }
+    }
+
     /// A sync that the driver asks for itself, without a session.
     pub fn own_sync(xid: i32) -> Submission {
         Submission::Sync { session: SessionId::NONE, xid, path: "/".into() }

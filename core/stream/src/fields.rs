@@ -128,6 +128,32 @@ enums! {
     SyncKind { 0 Diff, 1 Trunc, 2 Snap }
     TimerKind { 0 Votes, 1 Finalize, 2 Join, 3 Tick, 4 LeaderSilent, 5 QuorumSilent, 6 Redial }
     MemberKind { 0 Participant, 1 Observer }
-    DiskIntegrity { 0 Intact, 1 Empty, 2 Damaged { last }, 3 Lost { known } }
     Counted { 0 Znodes, 1 Bytes }
+}
+
+impl Codec for DiskIntegrity {
+    #[warn(clippy::wildcard_enum_match_arm)]
+    fn put(&self, out: &mut Vec<u8>) {
+        let (tag, zxid) = match self {
+            DiskIntegrity::Intact => (0, None),
+            DiskIntegrity::Empty => (1, None),
+            DiskIntegrity::Damaged { last } => (2, Some(last)),
+            DiskIntegrity::Lost { known } => (3, Some(known)),
+            _ => unreachable!("clippy refuses a variant without an arm"),
+        };
+        out.push(tag);
+        if let Some(zxid) = zxid {
+            zxid.put(out);
+        }
+    }
+
+    fn take(from: &mut Bytes) -> Option<Self> {
+        match u64::take(from)? {
+            0 => Some(DiskIntegrity::Intact),
+            1 => Some(DiskIntegrity::Empty),
+            2 => Some(DiskIntegrity::Damaged { last: Codec::take(from)? }),
+            3 => Some(DiskIntegrity::Lost { known: Codec::take(from)? }),
+            _ => None,
+        }
+    }
 }

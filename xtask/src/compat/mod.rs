@@ -1,7 +1,6 @@
 //! `cargo xtask compat`: compares Zebu with Apache ZooKeeper, using other projects' clients and their tests.
 //! It also has the checks that take too long for each change.
 
-mod api;
 mod clients;
 mod exhaustive;
 mod faults;
@@ -44,7 +43,11 @@ pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// All tasks in the order in which they run.
 pub const TASKS: &[Task] = &[
-    Task { name: "api", about: "public items of the libraries, compared with the last release", run: api::run },
+    Task {
+        name: "api",
+        about: "stable items of the libraries, and the programs of their front pages",
+        run: rust_tests::api,
+    },
     Task { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
     Task { name: "clients", about: "client libraries for Node and Rust", run: clients::both },
     Task { name: "cli_mt", about: "shell of the C client", run: shells::cli_mt },

@@ -46,6 +46,7 @@ const MAX_EARLY_REQUESTS: usize = 64;
 
 /// What the driver has to do, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum ClientConnEffect {
     /// Send these bytes (whole frames, length prefix included).
     Write(Bytes),

@@ -61,6 +61,7 @@ pub const SHORTAGE: i32 = 0x5a42_5301;
 /// A packet on the quorum port. Each variant gives the packet's type on the wire, and its direction. Fields named
 /// `zxid` are the packet's own zxid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum PeerMsg {
     /// 11, follower to leader: zxid is `accepted << 32`.
     FollowerInfo { accepted: Epoch, info: LearnerInfo },

@@ -129,6 +129,7 @@ impl Message {
         if vote.epoch.0 >= 0 { message.in_epoch(vote.epoch) } else { message }
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub fn of_packet(packet: &PeerMsg) -> Message {
         use MessageKind as Kind;
         let entry = |zxid: &Zxid, txn| Subject::Entry(*zxid, Transaction::decode(txn));
@@ -159,6 +160,7 @@ impl Message {
             PeerMsg::Sync => Message::reply(Kind::Sync, Subject::Nothing),
             PeerMsg::Shortage(_) => Message::new(Kind::Shortage, Subject::Nothing),
             PeerMsg::Unknown { .. } => Message::new(Kind::Unknown, Subject::Nothing),
+            _ => unreachable!("clippy refuses a variant without an arm"),
         };
 
         Message { epoch: packet.zxid().map(Zxid::epoch).filter(|epoch| epoch.0 > 0), ..message }

@@ -9,7 +9,7 @@ use zebu_client::client::access;
 use zebu_protocol::auth;
 use zebu_protocol::effect::ToClient;
 use zebu_protocol::id::SessionId;
-use zebu_protocol::input::Submission;
+use zebu_protocol::input::{ClientWrite, Submission};
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{OpResult, Outcome, Request, Response};
 use zebu_protocol::wire::op::{CreateMode, OpCode};
@@ -42,16 +42,14 @@ impl WriteAudit {
 
     /// Remembers a request until it is answered.
     pub fn submitted(&mut self, submission: &Submission) {
-        match submission {
-            Submission::Write { session, xid, op, body, auth } => {
-                let write = SubmittedWrite { session: *session, users: users(auth), op: *op, body: body.clone() };
-                self.pending.push_back((*xid, Some(write)));
-            }
-            Submission::Sync { xid, .. } | Submission::Read { xid, .. } | Submission::Refused { xid, .. } => {
-                self.pending.push_back((*xid, None))
-            }
-            Submission::Connect(_) | Submission::Gone | Submission::Filler => {}
-        }
+        let Some(xid) = submission.xid() else { return };
+        let write = submission.write().map(|ClientWrite { session, op, body, auth }| SubmittedWrite {
+            session,
+            users: users(auth),
+            op,
+            body: body.clone(),
+        });
+        self.pending.push_back((xid, write));
     }
 
     /// Logs the write that a message answers.

@@ -152,6 +152,7 @@ impl Outputs {
 }
 
 /// Executes effects, but only adds those for the disk to `records`. Returns the reason if the core has stopped.
+#[warn(clippy::wildcard_enum_match_arm)]
 pub(super) fn carry_out(
     fx: &mut Effects,
     peer: &Peer,
@@ -224,6 +225,7 @@ pub(super) fn carry_out(
                 }
                 log_note(&note, &context.trace);
             }
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
     None

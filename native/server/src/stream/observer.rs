@@ -210,6 +210,7 @@ impl Observer {
         }
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     fn effect(&mut self, effect: &Effect, now: Instant) {
         match effect {
             // It would look like an election.
@@ -243,9 +244,11 @@ impl Observer {
             | Effect::Drop { .. }
             | Effect::Compact { .. }
             | Effect::ToClient { .. } => {}
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     fn stored(&mut self, record: &Record) {
         match record {
             Record::Txn { zxid, txn } => {
@@ -259,6 +262,7 @@ impl Observer {
             Record::Truncate { to } => self.items.push(Item::Truncated(*to)),
             Record::Install { .. } | Record::Membership(_) => self.needs_state = true,
             Record::AcceptedEpoch(_) | Record::CurrentEpoch(_) | Record::DiskIntact => {}
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 

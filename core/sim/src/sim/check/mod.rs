@@ -257,6 +257,7 @@ impl Checks {
     }
 
     /// A server must not change the history of another ensemble.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub(crate) fn check_foreign_write(&mut self, process: &Process, record: &Record) {
         if !process.disk.media.foreign {
             return;
@@ -267,11 +268,13 @@ impl Checks {
             Record::Install { .. } => "replaces",
             Record::CurrentEpoch(_) => "enters an epoch with",
             Record::AcceptedEpoch(_) | Record::DiskIntact | Record::Membership(_) => return,
+            _ => unreachable!("clippy refuses a variant without an arm"),
         };
         self.violate(Rule::ForeignStaysOut, format!("server {} {change} the data of another ensemble", process.id));
     }
 
     /// A server writes a record to its disk.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub(crate) fn on_stored(&mut self, index: usize, leading: bool, record: &Record) {
         let server = self.ids[index];
         let before = self.servers[index].logged;
@@ -292,6 +295,7 @@ impl Checks {
             Record::Install { zxid, .. } => self.servers[index].logged = *zxid,
             Record::AcceptedEpoch(epoch) => self.servers[index].promised = *epoch,
             Record::CurrentEpoch(_) | Record::DiskIntact | Record::Membership(_) => {}
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 
@@ -303,6 +307,7 @@ impl Checks {
     }
 
     /// A record becomes durable on a disk; `media` is the state before it.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub(crate) fn on_durable(&mut self, index: usize, media: &Media, record: &Record) {
         let server = self.ids[index];
         match record {
@@ -327,6 +332,7 @@ impl Checks {
                 self.record_cut(index, media, *to);
             }
             Record::Install { zxid, .. } => self.record_cut(index, media, *zxid),
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 

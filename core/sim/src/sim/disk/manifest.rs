@@ -16,6 +16,7 @@ pub(crate) struct KeptManifest {
 
 impl KeptManifest {
     /// `record` becomes durable on a disk whose history ends at `last`.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub fn on_record(&mut self, record: &Record, last: Zxid, is_repairing: bool) {
         match record {
             // Each epoch has a log file of its own.
@@ -31,6 +32,7 @@ impl KeptManifest {
             Record::DiskIntact => self.is_copying = false,
             Record::AcceptedEpoch(_) | Record::CurrentEpoch(_) => self.required.raise_floor(last),
             Record::Txn { .. } | Record::Truncate { .. } | Record::Membership(_) => {}
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 }

@@ -145,6 +145,7 @@ impl Media {
         true
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub fn write(&mut self, record: Record) {
         let last = self.last();
         if let Some(manifest) = &mut self.manifest {
@@ -167,6 +168,7 @@ impl Media {
                 self.snapshot = Some((zxid, body));
             }
             Record::DiskIntact => self.lost_data = false,
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 }

@@ -129,12 +129,14 @@ impl Processes {
     ///
     /// An empty disk only counts if it was never wiped and no server has ever had a transaction. Once there are
     /// transactions, the servers can't tell a new disk from a wiped one.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub fn is_complete(&self, server: ServerId) -> bool {
         let Some(Process { disk, .. }) = self.of(server) else { return false };
         match DiskIntegrity::of_disk(disk.media.current, disk.media.last()) {
             DiskIntegrity::Intact => !disk.media.lost_data,
             DiskIntegrity::Empty => !disk.was_emptied() && self.0.iter().all(|other| !other.disk.has_had_data()),
             DiskIntegrity::Damaged { .. } | DiskIntegrity::Lost { .. } => false,
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 }

@@ -80,6 +80,7 @@ impl ServerDriver<'_> {
         self.processes[self.index].begin_sync(self.cx.now, self.cx.options.spec.disk_sync, &mut self.cx.queue);
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub(super) fn carry_out(&mut self, fx: &mut Effects) {
         let server = self.id();
         for effect in fx.drain() {
@@ -114,6 +115,7 @@ impl ServerDriver<'_> {
                     self.inputs.clear();
                 }
                 Effect::Report(what) => self.cx.record(|| TraceEvent::Note { server, what }),
+                _ => unreachable!("clippy refuses a variant without an arm"),
             }
         }
         self.continue_bug();

@@ -190,6 +190,7 @@ fn log_size(log: &VecDeque<(Zxid, Bytes)>) -> u64 {
 }
 
 /// The label of a record that is written to a disk.
+#[warn(clippy::wildcard_enum_match_arm)]
 fn record_label(record: &Record) -> String {
     match record {
         Record::Txn { zxid, .. } => zxid.to_string(),
@@ -199,5 +200,6 @@ fn record_label(record: &Record) -> String {
         Record::CurrentEpoch(epoch) => format!("currentEpoch {epoch}"),
         Record::DiskIntact => "whole".into(),
         Record::Membership(members) => format!("config {}", Zxid(members.last_seen().version())),
+        _ => unreachable!("clippy refuses a variant without an arm"),
     }
 }

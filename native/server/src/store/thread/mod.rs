@@ -280,6 +280,7 @@ impl Executor {
         Ok(())
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     fn execute(&mut self, record: Record) -> Result<(), FileError> {
         let changes_data = !matches!(record, Record::Membership(_));
         if changes_data {
@@ -323,6 +324,7 @@ impl Executor {
                 install::install(manifest, state, old)?;
                 self.settings.check.list_logs()
             }
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 

@@ -113,6 +113,7 @@ impl ServerDriver<'_> {
         self.carry_out_client_effects(link, out);
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     fn carry_out_client_effects(&mut self, link: ClientConnId, out: Vec<ClientConnEffect>) {
         for effect in out {
             match effect {
@@ -123,6 +124,7 @@ impl ServerDriver<'_> {
                 }
                 ClientConnEffect::Identified => self.identified(link),
                 ClientConnEffect::Close(_) => self.close_client_conn(link),
+                _ => unreachable!("clippy refuses a variant without an arm"),
             }
         }
     }

@@ -643,6 +643,7 @@ impl Connection {
         }
     }
 
+    #[warn(clippy::wildcard_enum_match_arm)]
     fn carry_out(&mut self, effect: ClientConnEffect) {
         match effect {
             ClientConnEffect::Write(bytes) => {
@@ -655,6 +656,7 @@ impl Connection {
             ClientConnEffect::Read { xid, request } => self.read(xid, request),
             ClientConnEffect::Identified => self.context.tree.identified(self.id(), self.link.auth()),
             ClientConnEffect::Close(why) => self.close(why),
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
     }
 }

@@ -15,6 +15,7 @@ use zebu_protocol::wire::client::{ConnectRequest, put_reply, reply_frame};
 
 impl Connection {
     /// Queues a request for the owner thread, unless it is a handshake that is refused.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub(super) fn submit(&mut self, mut request: Submission) {
         match &mut request {
             Submission::Connect(connect) => {
@@ -30,6 +31,7 @@ impl Connection {
             | Submission::Gone
             | Submission::Refused { .. }
             | Submission::Filler => self.metrics.submitted(),
+            _ => unreachable!("clippy refuses a variant without an arm"),
         }
 
         if let Some(audit) = &mut self.audit {
