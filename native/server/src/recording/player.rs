@@ -130,6 +130,7 @@ pub(super) fn play_until_done(
         path: PathBuf::new(),
         state: None,
         report: ReplayReport::default(),
+        build: String::new(),
         has_arrived: false,
     };
     for (file, path) in files {
@@ -184,6 +185,8 @@ struct Player<'a> {
     path: PathBuf,
     state: Option<ReplayedServer>,
     report: ReplayReport,
+    /// The build that wrote the current file.
+    build: String,
     /// Whether the place to stop is reached.
     has_arrived: bool,
 }
@@ -242,6 +245,7 @@ impl Player<'_> {
 
     /// Warns once of each build other than this one.
     fn note_build(&mut self, build: &str) {
+        build.clone_into(&mut self.build);
         let is_new = self.report.builds.insert(build.to_owned());
         if is_new && build != this_build() {
             let own = this_build();
@@ -363,10 +367,15 @@ impl Player<'_> {
         state.is_exact = false;
         let number = self.report.inputs;
         let time = time(now);
+        let advice = if self.build == this_build() {
+            String::new()
+        } else {
+            format!(". For an exact replay, use the build that recorded it ({})", self.build)
+        };
         self.report.differs_at.get_or_insert(number);
         self.warn(format_args!(
             "after input {number} ({time}) the replay's digest is {digest}, but the server recorded {recorded}. For \
-             the rest of this file, the replay may not show what the server did"
+             the rest of this file, the replay may not show what the server did{advice}"
         ));
     }
 
