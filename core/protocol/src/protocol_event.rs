@@ -298,7 +298,8 @@ impl StandDown {
         match self {
             StandDown::NoQuorumInTime => "no quorum in time",
             StandDown::LostQuorum => "too few followers respond",
-            StandDown::DiskHangs | StandDown::NoRoom => "the disk hangs, or there is no room for more data",
+            StandDown::DiskHangs => "the disk hangs",
+            StandDown::NoRoom => "there is no room for more data",
             StandDown::LeaderSilent => "the leader does not respond",
             StandDown::LeaderGone => "the leader closed the connection",
             StandDown::LeaderUnreachable => "can't connect to the leader",
