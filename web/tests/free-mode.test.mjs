@@ -54,13 +54,13 @@ for (const [input, [options, use]] of Object.entries(INPUTS)) {
 test('the prepared run has a short address, survives a reload, and Back returns to it', async () => {
   const lab = await fresh(on, { hash: '#/free', viewport: LAPTOP });
   await lab.pause();
-  await lab.page.waitForURL(/#\/\?servers=5&step=\d+&v=5&ready$/);
+  await lab.page.waitForURL(/#\/\?servers=5&step=\d+&ready$/);
   const digest = await lab.text('digest');
   const shows = () => lab.page.getByTestId('digest').filter({ hasText: digest }).waitFor({ state: 'attached' });
 
   await lab.page.reload();
   await shows();
-  await lab.go('#/free?servers=5&seed=22&v=5');
+  await lab.go('#/free?servers=5&seed=22');
   assert.equal(await client(lab, 'A').count(), 0);
   await lab.page.goBack();
   await shows();

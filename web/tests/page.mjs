@@ -126,7 +126,7 @@ export function painted(page, ms = 0) {
 }
 
 // Free mode from time 0, without clients or znodes.
-export const EMPTY = '#/?seed=22&v=5';
+export const EMPTY = '#/?seed=22';
 
 // One page of the lab.
 export class Lab {

@@ -41,7 +41,7 @@ def words() -> list[str]:
 
 def commands() -> list[str]:
     of_apache = found(f"{ADMIN}/commands.rs", r'Command::\w+ => &\["(\w+)"')
-    for_live = found(f"{ADMIN}/live.rs", r'\("(\w+)", Command::\w+\)')
+    for_live = found(f"{ADMIN}/live.rs", r'\("(\w+)", LiveCommand::\w+\)')
     others = found(f"{ADMIN}/mod.rs", r'\b(?:name|command) == (?:Some\()?("\w+"|[\w:]+)')
     return of_apache + for_live + [value_of(name) for name in others]
 
