@@ -79,6 +79,9 @@ impl ServerDriver<'_> {
     /// Checks that `peer` still responds, after `note` was sent to it. A looking server that hasn't heard from `peer`
     /// for a while sends an inquiry too. The timeout for the response starts then, or if `note` is an inquiry itself.
     pub(super) fn inquire(&mut self, peer: ServerId, note: &Notification) {
+        if self.process().runs_apache {
+            return;
+        }
         let ElectionConn { conn: Some(conn), heard, .. } = *self.election_conn(peer) else { return };
         let server = self.id();
         let asked = self.cx.now;
