@@ -29,7 +29,7 @@ impl ServerDriver<'_> {
         if self.cx.options.spec.fidelity == Fidelity::Bytes {
             self.check_notification(&note);
         }
-        if self.passes_unseen(to, &note) {
+        if self.passes_unseen(&note) {
             self.process_mut().position_reports.push((to, note));
             return;
         }
