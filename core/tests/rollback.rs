@@ -135,7 +135,8 @@ fn a_standalone_server_that_is_behind_its_floor_does_not_start() {
 fn a_member_of_three_goes_on_alone_only_when_the_operator_accepts_that() {
     for alone in [json!("standalone"), json!({ "configure": { "voters": [1] } })] {
         let mut script = running(THREE);
-        script.run(REPORT_MS).stop(THREE).operate(&[1], alone).start(&[1]).run(5000).expect(none_serves(&[1]));
+        script.run(REPORT_MS).stop(THREE).operate(&[1], alone).operate(&[1], json!("misconfigured"));
+        script.start(&[1]).run(5000).expect(none_serves(&[1]));
         script.operate(&[1], json!("accept")).start(&[1]).write(&[1]).play();
     }
 }

@@ -50,6 +50,7 @@ impl Cluster {
             | Operation::DeleteLineage
             | Operation::KeepManifest
             | Operation::Accept
+            | Operation::Misconfigured
             | Operation::CopyDirectory => Ok(()),
             Operation::LeaveBehind => all_stopped(),
             Operation::PutCopyBack | Operation::PutOldFilesBack => {
@@ -126,10 +127,8 @@ impl Cluster {
                 process.disk.media.manifest = None;
             }
             Operation::KeepManifest => {}
-            Operation::Accept => {
-                let is_alone = process.is_configured_alone();
-                process.disk.media.accept(process.rng.next_u64(), is_alone);
-            }
+            Operation::Accept => process.accept_data(),
+            Operation::Misconfigured => process.is_misconfigured = true,
             Operation::Backup => self.backup = restored_directory(process).map(Box::new),
             Operation::Restore => self.restore(index),
         }

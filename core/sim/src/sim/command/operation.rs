@@ -68,6 +68,9 @@ pub enum Operation {
     CutLog(u32),
     /// Replace its snapshots and logs by those in the copy of its data directory. The manifest and the epochs stay.
     PutOldFilesBack,
+    /// Its present configuration is a mistake. Without this, an operator who configures a member to be alone also accepts
+    /// its data when the server asks for that.
+    Misconfigured,
 }
 
 impl Operation {
@@ -145,6 +148,7 @@ impl fmt::Display for Operation {
             Operation::Receive { from, port: Port::Quorum } => write!(f, "deliver a packet of server {from}"),
             Operation::Sync => f.write_str("end its sync"),
             Operation::TakeClient(client) => write!(f, "take over client {client}"),
+            Operation::Misconfigured => f.write_str("its configuration is a mistake"),
             Operation::KeepManifest => f.write_str("keep a manifest"),
             Operation::Accept => f.write_str("accept its data"),
             Operation::CutLog(count) => write!(f, "cut {count} transactions off the log"),

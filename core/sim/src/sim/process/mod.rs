@@ -100,6 +100,8 @@ pub(crate) struct Process {
     /// The configuration that it starts with, if it differs from the world's.
     pub own_config: Option<Ensemble>,
     pub setup: ServerSetup,
+    /// Whether its configuration is a mistake, which the operator hasn't noticed.
+    pub is_misconfigured: bool,
     /// Whether it elects as Apache's server does, from its next start on.
     pub runs_apache: bool,
     /// That election, while the process runs. It takes the place of the server's own.
@@ -193,6 +195,7 @@ impl Process {
             committed: Zxid::ZERO,
             own_config: None,
             setup: ServerSetup::World,
+            is_misconfigured: false,
             runs_apache: false,
             apache_election: None,
             position_reports: Vec::new(),
@@ -223,13 +226,24 @@ impl Process {
     /// Replaces its configuration files, including those that the server has written.
     pub fn configure(&mut self, setup: ServerSetup, members: Ensemble) {
         self.setup = setup;
+        self.is_misconfigured = false;
         self.own_config = Some(members);
         self.disk.media.members = None;
     }
 
     /// Whether an operator has given it a configuration without other voters.
-    pub fn is_configured_alone(&self) -> bool {
+    fn is_configured_alone(&self) -> bool {
         self.own_config.as_ref().is_some_and(|members| members.voters().eq([self.id]))
+    }
+
+    pub fn is_meant_to_be_alone(&self) -> bool {
+        self.is_configured_alone() && !self.is_misconfigured
+    }
+
+    /// Accepts its data as it is, as `zebu data accept` does.
+    pub fn accept_data(&mut self) {
+        let is_alone = self.is_configured_alone();
+        self.disk.media.accept(self.rng.next_u64(), is_alone);
     }
 
     /// When its server wants a tick.

@@ -9,7 +9,7 @@ use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::recovery::manifest::{FilesState, Manifest, RecordedEpoch};
 use zebu_protocol::recovery::verdict::{
-    Company, EmptyStart, EpochFile, Epochs, Findings, Folder, Load, Records, Starter, Verdict, judge,
+    Company, EmptyStart, EpochFile, Epochs, Findings, Folder, Load, Records, Refusal, Starter, Verdict, judge,
 };
 
 /// How a server starts, once the verdict has been carried out.
@@ -54,6 +54,11 @@ impl ServerDriver<'_> {
             }
             Verdict::Clear => {
                 process.disk.replace(Media::default());
+                self.judge_disk(config)
+            }
+            // The operator has meant it to be alone, and does what the server's message asks for.
+            Verdict::Refuse(Refusal::FormerMember) if process.is_meant_to_be_alone() => {
+                process.accept_data();
                 self.judge_disk(config)
             }
             Verdict::Refuse(_) => Ok(Beginning::Refused),
