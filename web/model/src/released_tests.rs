@@ -10,6 +10,7 @@ use crate::state::State;
 use crate::texts::Key;
 use serde_json::{Value, json};
 use zebu_core::id::ServerId;
+use zebu_core::scenario::RunAction;
 use zebu_core::sim::command::Command;
 use zebu_scenario_file::saved_run::{ADDRESS_PREFIX, SavedRun};
 
@@ -53,9 +54,11 @@ fn links_open_with_all_their_commands_and_can_be_shared_again() {
         assert_eq!(actions(&state.run()), actions(&saved), "{link}");
         assert_eq!(state.timeline().diverged(), None, "{link}");
 
-        // The links from 0.2.0 on have today's rules, so their servers are as their senders saw them.
         assert_eq!(says_that_it_differs(&state), saved.has_earlier_rules, "{link}");
-        assert!(saved.has_earlier_rules || saved.digest == Some(state.view().digest()), "{link}");
+        let is_as_seen = saved.digest == Some(state.view().digest());
+        assert!(is_as_seen || !state.notice_text().is_empty(), "{link}");
+        // The links from 0.2.0 on have anchors and today's rules, so their servers are as their senders saw them.
+        assert!(is_as_seen || saved.branches[0].anchors.is_empty(), "{link}");
 
         let again = State::at(&state.location().address());
         assert_eq!((again.playback.digest, again.notice_text()), (state.playback.digest, String::new()), "{link}");
@@ -127,9 +130,10 @@ fn the_captions_of_a_draft_stay_behind_an_action_that_has_to_wait() {
     assert!(lesson_file::refit(&mut draft).is_empty());
     assert_eq!(serde_json::from_value::<Draft>(serde_json::to_value(&draft).unwrap()).unwrap(), draft);
 
-    let mut state = State::after(Action::OpenFile(lesson_file::export(&draft).unwrap()));
-    let is_paused = [(); 2].map(|()| state.finish_passage() && state.view().servers[2].paused);
-    assert_eq!(is_paused, [false, true]);
+    // Two more events pass before the pause, and the end of their step is a move too.
+    let pause = Command::Pause { server: ServerId(3) }.into();
+    assert_eq!(draft.recording.actions, [RunAction::Events(1), RunAction::Events(2), pause]);
+    assert_eq!(Vec::from_iter(draft.passages.iter().map(|passage| passage.end)), [2, 6, 83]);
 }
 
 #[test]

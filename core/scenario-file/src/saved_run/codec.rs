@@ -211,9 +211,11 @@ impl Written {
 
         let has_commands = self.branches.iter().any(|branch| !branch.commands.is_empty());
         let has_anchors = self.branches.iter().any(|branch| !branch.anchors.is_empty());
-        let has_digest_of_whole_state = self.digest.len() <= 16 && !self.digest.trim_matches('0').is_empty();
+        // A link that no lab has played, such as that of a figure, has neither a digest nor anchors.
+        let has_digest = !self.digest.trim_matches('0').is_empty();
+        let has_earlier_form = (has_commands && !has_anchors) || self.digest.len() <= 16;
         let has_earlier_file = matches!(script, Script::File(run) if edition::counts_earlier_events(run, &json["f"]));
-        (has_commands && !has_anchors) || has_digest_of_whole_state || has_earlier_file
+        (has_digest && has_earlier_form) || has_earlier_file
     }
 
     fn check(&self) -> Result<(), RunError> {
