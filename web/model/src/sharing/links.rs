@@ -92,16 +92,9 @@ fn with_usual_settings(run: &SavedRun, is_ready: bool) -> Option<RunAddress> {
         }
     };
 
-    let step = (run.moment > 0 || is_ready).then_some(run.moment);
-    let mut address = RunAddress { step, ..RunAddress::new(source) };
-
-    // Without its seed, an empty ensemble would open with clients and znodes.
-    if address.is_any_free_run()
-        && spec.protocol.is_zookeeper()
-        && let Source::Free(settings) = &mut address.source
-    {
-        settings.seed = Some(spec.seed);
-    }
+    // Without a step, free mode would open with a leader, clients and znodes.
+    let step = (run.moment > 0 || run.script == Script::Free).then_some(run.moment);
+    let address = RunAddress { step, ..RunAddress::new(source) };
 
     // Addresses have narrower limits than links, and can't name a broken rule of Raft.
     let Ok(Route::Run(read)) = Route::parse(&address.to_string()) else { return None };
