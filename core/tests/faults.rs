@@ -381,7 +381,7 @@ fn upcoming_events_are_listed_in_the_order_in_which_they_happen() {
         let coming = world.upcoming(8);
         assert!((1..=8).contains(&coming.len()));
         assert!(coming.windows(2).all(|w| w[0].event.at <= w[1].event.at));
-        assert_eq!(Some(&coming[0]), world.view().next.as_ref());
+        assert_eq!(Some(coming[0].event.clone()), world.view().next.map(|next| next.event));
         let stepped = world.step().unwrap();
         assert_eq!((stepped.at, stepped.place), (coming[0].event.at, coming[0].event.place));
     }

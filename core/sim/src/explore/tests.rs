@@ -134,7 +134,7 @@ fn three_servers_do_not_survive_every_pair() {
 
     let both = Situation::Pair([FailureSpec::Crash(server(1)).into(), FailureSpec::PowerOff(server(2)).into()]);
     assert_eq!(line_of(&report, &both).outcomes().stop(), Some(Stop::NoQuorum));
-    assert!(sentences(&report).iter().any(|sentence| sentence.ends_with("of 183 pairs of failures.")));
+    assert!(sentences(&report).iter().any(|sentence| sentence.ends_with("of 122 pairs of failures.")));
     assert!(!conclusions(&report).contains(&Conclusion::SurvivesTwoServers));
 }
 

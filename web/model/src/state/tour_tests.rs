@@ -3,7 +3,6 @@
 use crate::state::State;
 use std::fs;
 use std::path::{Path, PathBuf};
-use zebu_core::sim::trace::TraceRecord;
 
 const LAB: &str = "http://127.0.0.1:8080/";
 
@@ -19,12 +18,12 @@ fn tour() -> String {
 
 /// The lines of the trace for each event of a lesson, beginning with event 1.
 fn events_of(lesson: &str) -> Vec<String> {
-    let state = State::at(&format!("{lesson}&step=0"));
+    let state = State::at(&format!("{lesson}?step=0"));
     let mut ahead = state.timeline().ahead();
 
     let mut events = Vec::new();
     while let Some((_, records)) = ahead.step() {
-        events.push(records.into_iter().map(|record| format!("{}\n", TraceRecord::from(record))).collect());
+        events.push(records.into_iter().map(|record| format!("{record}\n")).collect());
         if events.len() == 1000 {
             break;
         }
@@ -43,7 +42,7 @@ fn each_link_to_the_lab_opens_the_event_that_is_quoted() {
     for link in links {
         let (address, rest) = link.split_once("): `").unwrap();
         let (quoted, _) = rest.split_once('`').unwrap();
-        let (lesson, _) = address.split_once("&step=").unwrap();
+        let (lesson, _) = address.split_once("?step=").unwrap();
 
         // The tour goes forward. The lesson's first election has some of the same lines.
         let later = events_of(lesson).split_off(step);
