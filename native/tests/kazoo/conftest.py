@@ -1,11 +1,5 @@
-"""Gives each worker of pytest-xdist its own ports, because a stopped server must get its ports back."""
+"""Prepares each worker of pytest."""
 
-import os
+import worker_ports
 
-FIRST, COUNT = 20_000, 12_000
-
-if "PYTEST_XDIST_WORKER" in os.environ:
-    share = COUNT // int(os.environ["PYTEST_XDIST_WORKER_COUNT"])
-    first = FIRST + int(os.environ["PYTEST_XDIST_WORKER"].removeprefix("gw")) * share
-    # A test of the demo also uses the two ports after the one that it gets.
-    os.environ["ZEBU_TEST_PORTS"] = f"{first}-{first + share - 3}"
+worker_ports.choose()
