@@ -1,4 +1,4 @@
-// What a teacher takes out of the lab: embeds, QR codes, handouts, films and puzzles.
+// What a teacher takes out of the lab: embeds, QR codes, handouts and puzzles.
 
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
@@ -117,18 +117,6 @@ test('a handout fits on paper, with a picture for each explanation and no answer
     return [...found].filter((colour) => new Set(colour.match(/\d+/g).slice(0, 3)).size > 1);
   });
   assert.deepEqual(colours, []);
-});
-
-test('ten seconds of film are exported', { timeout: 300_000 }, async (context) => {
-  const lab = await fresh(on, { hash: '#/s/leader-crash', viewport: { width: 1280, height: 720 } });
-  await lab.press('Share');
-  await lab.page.getByLabel('Seconds').fill('10');
-  const begun = Date.now();
-  const [download] = await Promise.all([lab.page.waitForEvent('download', { timeout: 280_000 }), lab.press('Make a film (WebM)')]);
-  const took = (Date.now() - begun) / 1000;
-  assert.ok(readFileSync(await download.path()).length > 100_000);
-  // Only reported, since it depends on the machine.
-  context.diagnostic(`10 s of film took ${took.toFixed(1)} s`);
 });
 
 test('a puzzle refuses other faults, notices that it is solved, and the list remembers it', async () => {

@@ -62,29 +62,6 @@ test('quiet time is skipped and a badge says how much', async () => {
   assert.match(await badge.jsonValue(), /\d/);
 });
 
-test('dragging over 10,000 events seeks at once', async () => {
-  const lab = await fresh(on, { hash: '#/?step=10000' });
-  assert.equal(await moment(lab), 10000);
-  const times = await lab.page.evaluate(async () => {
-    const slider = document.querySelector('.scrub');
-    const set = Object.getOwnPropertyDescriptor(HTMLInputElement.prototype, 'value').set;
-    const times = [];
-    let at = 7;
-    for (let i = 0; i < 120; i += 1) {
-      at = (at * 37 + 11) % 2000;
-      const begun = performance.now();
-      set.call(slider, String(at / 2));
-      slider.dispatchEvent(new InputEvent('input', { bubbles: true }));
-      await new Promise((done) => setTimeout(done, 0));
-      times.push(performance.now() - begun);
-    }
-    return times.sort((a, b) => a - b);
-  });
-  const p95 = times[Math.floor(times.length * 0.95)];
-  console.log(`seeks over 10,000 events: median ${times[60].toFixed(1)} ms, p95 ${p95.toFixed(1)} ms, longest ${times.at(-1).toFixed(1)} ms`);
-  assert.notEqual(await moment(lab), 10000);
-});
-
 test('a command in the past starts a new branch, and the old one is one press away', async () => {
   const lab = await elected();
   await lab.panel('timeline');

@@ -1,5 +1,6 @@
 """Servers whose disks a test slows down or hangs, with files in their folders as switches. See slow_disk.c."""
 
+import os
 import pathlib
 import subprocess
 from typing import Any
@@ -11,7 +12,8 @@ SOURCE = pathlib.Path(__file__).with_name("slow_disk.c")
 
 class ServerWithSwitches(Server):
     def command(self) -> list[str]:
-        return ["env", f"LD_PRELOAD={self.folder.parent}/disk.so", f"DISK_SWITCHES={self.folder}", *super().command()]
+        preload = f"{self.folder.parent}/disk.so {os.environ.get('LD_PRELOAD', '')}"
+        return ["env", f"LD_PRELOAD={preload}", f"DISK_SWITCHES={self.folder}", *super().command()]
 
     def unsynced_mib(self) -> int:
         return int(self.monitored().get("zk_unsynced_bytes", 0)) >> 20

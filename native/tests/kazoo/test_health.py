@@ -9,8 +9,10 @@ import pathlib
 import signal
 import socket
 import subprocess
+import tempfile
 import threading
 import time
+from unittest import mock
 
 import yaml
 from command_line import zebu_result
@@ -170,6 +172,12 @@ class Links(HealthTest):
 
 
 class Hangs(HealthTest):
+    def quicken_watchdogs(self):
+        library = f"{self.enterContext(tempfile.TemporaryDirectory())}/quick_watchdog.so"
+        source = pathlib.Path(__file__).with_name("quick_watchdog.c")
+        subprocess.run(["cc", "-shared", "-fPIC", source, "-o", library], check=True)
+        self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=library))
+
     def with_blocked_log(self):
         """A server whose protocol thread waits, since nobody reads its log."""
         server = self.create(1)[1]
@@ -196,19 +204,18 @@ class Hangs(HealthTest):
         return server
 
     def test_a_server_that_hangs_ends_and_others_do_not(self):
-        # Together, since each takes half a minute.
+        self.quicken_watchdogs()
         paused, idle, leaderless = self.create(1).start()[1], self.create(1).start()[1], self.create(3)[1]
         leaderless.start()
         paused.pause()
         blocked, stopping = self.with_blocked_log(), self.with_hung_shutdown()
 
-        began = time.monotonic()
         self.assertEqual([server.process.wait(PATIENCE) for server in (stopping, blocked)], [1, 1])
-        self.assertGreater(time.monotonic() - began, 25)
         self.assertIn("the shutdown has not ended after 30 s", stopping.log.read_text())
 
         paused.process.send_signal(signal.SIGCONT)
-        time.sleep(3)
+        # These are four checks of its watchdog.
+        time.sleep(1)
         self.assertEqual([server.stop() for server in (paused, idle, leaderless)], [0, 0, 0])
 
     def test_kubernetes_kills_a_server_that_does_not_answer_within_a_minute(self):

@@ -3,7 +3,8 @@
 A wait is the CPU time that the server uses while a read or a write of another client is unanswered. Its limit is a
 multiple of the CPU time of an ordinary multi, so it depends neither on the machine and its load, nor on the build.
 
-ZEBU_STALL_SCALE is the size of the server: 1 is usual, and `cargo xtask compat --only stalls` takes 10.
+This is a benchmark, which `cargo xtask compat --only stalls` runs. CI only checks that each entry has a case.
+ZEBU_STALL_SCALE is the size of the server: 1 is the default, and that task takes 10.
 """
 
 import contextlib
@@ -42,8 +43,8 @@ MEGABYTES = int(5 * SCALE)
 UNIT_CREATES = 1000
 # A wait may have so many units, or so many seconds: the scheduler hands out a few milliseconds at a time.
 LIMIT_UNITS, LIMIT_SECONDS = 4, 0.025
-# Load can make a wait look longer, but not shorter. A real one comes back each time.
-ATTEMPTS = 10
+# The median of so many measurements counts.
+MEASUREMENTS = 3
 
 NUMBERS = itertools.count()
 # 31 entries, of which only the last lets the clients in.
@@ -407,17 +408,16 @@ class Stalls(EnsembleTest):
 
     def check(self, name, large, make):
         waits = []
-        for _ in range(ATTEMPTS):
+        for _ in range(MEASUREMENTS):
             sessions = len(large.sessions)
             work = make(large)
             limit = max(LIMIT_SECONDS, LIMIT_UNITS * large.unit) + 2 * large.unit * work.operations / UNIT_CREATES
             waits.append(large.longest_wait(work))
             large.end_sessions_after(sessions)
-            if waits[-1] <= limit:
-                break
 
-        print(f"{name:45} {min(waits) * 1000:6.0f} ms, limit {limit * 1000:.0f}, attempts {len(waits)}", flush=True)
-        self.assertLessEqual(min(waits), limit, "seconds of the server's CPU time")
+        wait = statistics.median(waits)
+        print(f"{name:45} {wait * 1000:6.0f} ms, limit {limit * 1000:.0f}", flush=True)
+        self.assertLessEqual(wait, limit, "seconds of the server's CPU time")
 
     def large_server(self):
         _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)

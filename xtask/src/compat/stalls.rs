@@ -1,4 +1,4 @@
-//! Looks for requests that keep other clients waiting, on a far larger server than `cargo xtask test` does. The test is
+//! Looks for requests that keep other clients waiting, on a large server. The test is
 //! `native/tests/kazoo/test_stalls.py`.
 
 use std::process::Command;

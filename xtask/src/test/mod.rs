@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs the tests in two tiers. The first tries every part once; the second has the rest.
 
 mod demo_options;
-mod processes;
+pub(crate) mod processes;
 mod quick;
 
 use std::process::ExitCode;
@@ -25,37 +25,46 @@ const REFERENCES: Task =
     Task { name: "references", about: "links in documents, and references to files", run: lint::references };
 const LAYERS: Task = Task { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
 
-/// What `cargo xtask test` runs.
+const SERVERS: Task = Task {
+    name: "servers",
+    about: "server processes with kazoo, through kills and restarts",
+    run: |p| on_linux(processes::servers, p),
+};
+const SEEDS: Task =
+    Task { name: "seeds", about: "simulations with random faults; detection of injected bugs", run: sim::first_seeds };
+const UNIT: Task = Task { name: "unit", about: "unit, scenario and property tests", run: rust_tests::unit };
+const DOC: Task =
+    Task { name: "doc", about: "examples in the API documentation, and example programs", run: rust_tests::doc };
+const DEMO_OPTIONS: Task =
+    Task { name: "demo-options", about: "xtask's copy of the demo's options", run: demo_options::compare };
+const SLOW: Task = Task { name: "slow", about: "the slow Rust tests", run: rust_tests::slow };
+const MORE_SEEDS: Task =
+    Task { name: "more-seeds", about: "more simulations with random faults", run: sim::more_seeds };
+const CLIPPY_WASM: Task =
+    Task { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm };
+const NO_STD: Task = Task { name: "no-std", about: "build of the core without an operating system", run: lint::no_std };
+
+const BUILD: Group<'_> = Group {
+    tasks: &[Task { name: "build", about: "build of the program and of all Rust tests", run: rust_tests::build }],
+    beside: &[
+        Task {
+            name: "tools",
+            about: "installation of kazoo and the browser's tools",
+            run: |p| on_linux(processes::tools, p),
+        },
+        FORMAT,
+        REFERENCES,
+        LAYERS,
+    ],
+    priority: Priority::Low,
+};
+
+/// The first tier, in the order in which it runs. It has the demo's lab, which is quicker to build.
 const FIRST_TIER: &[Group<'_>] = &[
-    Group {
-        tasks: &[Task { name: "build", about: "build of the program and of all Rust tests", run: rust_tests::build }],
-        beside: &[
-            Task {
-                name: "tools",
-                about: "installation of kazoo and the browser's tools",
-                run: |p| on_linux(processes::tools, p),
-            },
-            FORMAT,
-            REFERENCES,
-            LAYERS,
-        ],
-        priority: Priority::Low,
-    },
+    BUILD,
     // Cargo runs one build at a time, so `unit` begins when the lab is compiled.
     Group {
-        tasks: &[
-            Task {
-                name: "servers",
-                about: "server processes with kazoo, through kills and restarts",
-                run: |p| on_linux(processes::servers, p),
-            },
-            Task {
-                name: "seeds",
-                about: "simulations with random faults; detection of injected bugs",
-                run: sim::first_seeds,
-            },
-            Task { name: "unit", about: "unit, scenario and property tests", run: rust_tests::unit },
-        ],
+        tasks: &[SERVERS, SEEDS, UNIT],
         beside: &[Task { name: "demo-lab", about: "build of the demo's lab", run: demo_lab }],
         priority: Priority::Low,
     },
@@ -66,30 +75,22 @@ const FIRST_TIER: &[Group<'_>] = &[
     }]),
 ];
 
-/// What `--all` adds.
-const SECOND_TIER: &[Group<'_>] = &[
-    Group {
-        tasks: &[
-            Task {
-                name: "doc",
-                about: "examples in the API documentation, and example programs",
-                run: rust_tests::doc,
-            },
-            Task { name: "demo-options", about: "xtask's copy of the demo's options", run: demo_options::compare },
-            Task { name: "slow", about: "the slow Rust tests", run: rust_tests::slow },
-            Task { name: "more-seeds", about: "more simulations with random faults", run: sim::more_seeds },
-            // The lab takes longer than the tests, so these use the core that is then free.
-            Task {
-                name: "clippy-wasm",
-                about: "lints of core and lab, compiled for the browser",
-                run: lint::clippy_wasm,
-            },
-            Task { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
-        ],
-        beside: &[Task { name: "lab", about: "build and size of the lab as it is delivered", run: lab }],
-        // Most of that build uses one core. If it waited for the tests, the other cores would then be idle.
-        priority: Priority::Normal,
-    },
+/// The second tier begins with these. The last two use the core that is free while the lab is linked.
+const SECOND_TIER: &[Group<'_>] = &[beside_lab(&[DOC, DEMO_OPTIONS, SLOW, MORE_SEEDS, CLIPPY_WASM, NO_STD])];
+
+/// Both tiers together need only one build of the lab.
+const BOTH_TIERS: &[Group<'_>] = &[
+    BUILD,
+    beside_lab(&[SERVERS, SEEDS, UNIT, DOC, DEMO_OPTIONS, SLOW, MORE_SEEDS, CLIPPY_WASM, NO_STD]),
+    Group::alone(&[Task {
+        name: "pages",
+        about: "each page of that lab in Chromium",
+        run: |p| on_linux(processes::delivered_pages, p),
+    }]),
+];
+
+/// The end of the second tier, which needs the lab as it is delivered.
+const WITH_LAB: &[Group<'_>] = &[
     Group::alone(&[Task { name: "program", about: "build of the program with that lab", run: program_with_lab }]),
     Group { tasks: PROCESSES, beside: LINTS, priority: Priority::Low },
     Group::alone(&[
@@ -106,6 +107,12 @@ const SECOND_TIER: &[Group<'_>] = &[
     ]),
 ];
 
+const fn beside_lab(tasks: &'static [Task]) -> Group<'static> {
+    const LAB: &[Task] = &[Task { name: "lab", about: "build and size of the lab as it is delivered", run: lab }];
+    // Most of that build uses one core. If it waited for the tests, the other cores would then be idle.
+    Group { tasks, beside: LAB, priority: Priority::Normal }
+}
+
 /// These often wait for a timeout.
 const PROCESSES: &[Task] = &[
     Task { name: "package", about: "archive and Debian package", run: |p| on_linux(package::test, p) },
@@ -115,6 +122,7 @@ const PROCESSES: &[Task] = &[
         about: "the other tests of server processes with kazoo",
         run: |p| on_linux(processes::kazoo, p),
     },
+    Task { name: "manual", about: "what the pages of the manual promise", run: |p| on_linux(processes::manual, p) },
     Task {
         name: "examples",
         about: "the manual's examples for pytest and JUnit",
@@ -179,9 +187,11 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         setup::git_clone()?;
         vec![Group::alone(QUICK)]
     } else if args.rest {
-        SECOND_TIER.to_vec()
-    } else if args.all || args.tasks.names_tasks() {
-        [FIRST_TIER, SECOND_TIER].concat()
+        [SECOND_TIER, WITH_LAB].concat()
+    } else if args.all {
+        [BOTH_TIERS, WITH_LAB].concat()
+    } else if args.tasks.names_tasks() {
+        [FIRST_TIER, SECOND_TIER, WITH_LAB].concat()
     } else {
         FIRST_TIER.to_vec()
     };

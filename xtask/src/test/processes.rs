@@ -27,6 +27,8 @@ struct Suite {
     first_tier: &'static [&'static str],
     /// These need an idle machine.
     alone: &'static [&'static str],
+    /// These take long or measure times, so `cargo xtask compat` runs them.
+    in_compat: &'static [&'static str],
 }
 
 const KAZOO: Suite = Suite {
@@ -35,7 +37,20 @@ const KAZOO: Suite = Suite {
     first_tier: &["test_cli.py", "test_kill.py", "test_restart.py", "test_watches.py"],
     // They rely on timeouts of a few seconds or less, or on what a server does in a given time.
     alone: &["test_nodes.py", "test_secure_peers.py", "test_sessions.py", "test_slow_disks.py"],
+    in_compat: &[SCARCITY[0], SCARCITY[1], "test_stalls.py"],
 };
+
+/// The many ways to fill a disk or the memory.
+const SCARCITY: [&str; 2] = ["test_scarcity.py", "test_short_servers.py"];
+
+/// The second tier's share of the files that `compat` runs: each resource once for an ensemble, and once for a server.
+const SAMPLES: &[&str] = &[
+    "test_scarcity.py::Scarcity::test_large_values_fill_small_disks",
+    "test_scarcity.py::Scarcity::test_values_fill_the_memory",
+    "test_short_servers.py::ShortServers::test_a_server_with_a_small_disk_steps_aside_until_the_data_fits",
+    "test_short_servers.py::ShortServers::test_a_server_with_less_memory_steps_aside_until_the_data_fits",
+    "test_stalls.py::Stalls::test_each_entry_has_a_case",
+];
 
 const BROWSER: Suite = Suite {
     folder: "web/tests",
@@ -43,6 +58,7 @@ const BROWSER: Suite = Suite {
     first_tier: &["lab.test.mjs", "pages.test.mjs", "proof.test.mjs"],
     // Their pages have to keep up with real servers.
     alone: &["live.test.mjs", "live-truth.test.mjs"],
+    in_compat: &[],
 };
 
 /// The time limit of one file of browser tests. Node then names the file, and continues with the next one.
@@ -65,8 +81,8 @@ impl Suite {
 
     fn others(&self) -> Result<Batch> {
         let names = walk(&root().join(self.folder))?;
-        let is_other =
-            |name: &&str| (self.is_test)(name) && !self.first_tier.contains(name) && !self.alone.contains(name);
+        let lists = [self.first_tier, self.alone, self.in_compat];
+        let is_other = |name: &&str| (self.is_test)(name) && !lists.iter().any(|list| list.contains(name));
         let others: Vec<_> = names.iter().map(String::as_str).filter(is_other).collect();
         Ok(self.batch(&others, workers()))
     }
@@ -94,7 +110,18 @@ pub(super) fn servers(progress: &ProgressLine) -> Result<Outcome> {
 }
 
 pub(super) fn kazoo(progress: &ProgressLine) -> Result<Outcome> {
-    with_kazoo("kazoo", KAZOO.others()?, &zebu_or(program::with_lab, progress)?, progress)
+    let mut batch = KAZOO.others()?;
+    batch.files.extend(KAZOO.batch(SAMPLES, 1).files);
+    with_kazoo("kazoo", batch, &zebu_or(program::with_lab, progress)?, progress)
+}
+
+pub(super) fn manual(progress: &ProgressLine) -> Result<Outcome> {
+    let batch = Batch { files: vec!["native/tests/manual".into()], workers: workers() };
+    with_kazoo("manual", batch, &zebu_or(program::with_lab, progress)?, progress)
+}
+
+pub(crate) fn scarcity(progress: &ProgressLine) -> Result<Outcome> {
+    with_kazoo("scarcity", KAZOO.batch(&SCARCITY, workers()), &zebu_or(program::with_lab, progress)?, progress)
 }
 
 pub(super) fn kazoo_alone(progress: &ProgressLine) -> Result<Outcome> {
@@ -133,6 +160,10 @@ pub(super) fn alerts(progress: &ProgressLine) -> Result<Outcome> {
 pub(super) fn pages(progress: &ProgressLine) -> Result<Outcome> {
     let (zebu, lab) = (zebu_or(program::for_tests, progress)?, program::demo_lab(progress)?);
     in_browser("pages", BROWSER.first_tier(), &zebu, Some(&lab), progress)
+}
+
+pub(super) fn delivered_pages(progress: &ProgressLine) -> Result<Outcome> {
+    with_delivered_lab("pages", BROWSER.first_tier(), progress)
 }
 
 pub(super) fn browser(progress: &ProgressLine) -> Result<Outcome> {
