@@ -154,7 +154,7 @@ impl Pane {
 
         RunStatus {
             aborted,
-            outcome: RequestOutcome::of(&view.into(), SECOND, PATH),
+            outcome: RequestOutcome::of(&view, SECOND, PATH),
             chosen,
             crashed,
             answered: self.told().filter(past).find(answer).map(|e| e.at),

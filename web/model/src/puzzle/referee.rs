@@ -131,7 +131,7 @@ impl Referee {
     fn judge(&mut self, world: &dyn World) -> Verdict {
         // No goal is about messages in transit.
         let view = world.view_with(Vec::new(), &mut TransactionCache::default());
-        let holds = self.challenge.is_reached(&view.clone().into())
+        let holds = self.challenge.is_reached(&view)
             && self.puzzle.is_none_or(|puzzle| (puzzle.also_needs)(&view, &self.last_requests));
         self.holds_since = holds.then(|| self.holds_since.unwrap_or(view.at));
 

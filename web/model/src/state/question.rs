@@ -94,7 +94,7 @@ pub struct Challenge {
 /// The challenge of the scenario that is open, unless it is a puzzle.
 pub(super) fn current_challenge(reading: Reading<'_>, options: &ViewOptions, t: &Texts) -> Option<Challenge> {
     let challenge = reading.lesson.run().challenge().filter(|challenge| challenge.allowed.is_empty())?;
-    let reached = challenge.is_reached(&(*reading.playback.view).clone().into());
+    let reached = challenge.is_reached(&reading.playback.view);
     let broken = reading.playback.timeline.world().spec().broken.is_some();
     Some(Challenge {
         goal: t.own(&challenge.goal),
