@@ -17,6 +17,7 @@ mod power;
 mod predictions;
 mod procedures;
 mod report;
+mod scarcity;
 mod shells;
 mod shortages;
 mod stalls;
@@ -33,7 +34,6 @@ use anyhow::{Context, Result};
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::task::{Outcome, Task};
-use crate::test::processes;
 use crate::workspace::target;
 use crate::{count, lint, program, run, rust_tests, sim};
 
@@ -86,7 +86,7 @@ pub const TASKS: &[Task] = &[
         run: states::run,
     },
     Task { name: "stalls", about: "waits of other clients during each request, on a large server", run: stalls::run },
-    Task { name: "scarcity", about: "the many ways to fill a disk or the memory", run: processes::scarcity },
+    Task { name: "scarcity", about: "the many ways to fill a disk or the memory", run: scarcity::run },
     Task { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
     Task {
         name: "shortages",

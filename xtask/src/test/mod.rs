@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs the tests in two tiers. The first tries every part once; the second has the rest.
 
 mod demo_options;
-pub(crate) mod processes;
+mod processes;
 mod quick;
 
 use std::process::ExitCode;

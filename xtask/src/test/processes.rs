@@ -37,11 +37,8 @@ const KAZOO: Suite = Suite {
     first_tier: &["test_cli.py", "test_kill.py", "test_restart.py", "test_watches.py"],
     // They rely on timeouts of a few seconds or less, or on what a server does in a given time.
     alone: &["test_nodes.py", "test_secure_peers.py", "test_sessions.py", "test_slow_disks.py"],
-    in_compat: &[SCARCITY[0], SCARCITY[1], "test_stalls.py"],
+    in_compat: &["test_scarcity.py", "test_short_servers.py", "test_stalls.py"],
 };
-
-/// The many ways to fill a disk or the memory.
-const SCARCITY: [&str; 2] = ["test_scarcity.py", "test_short_servers.py"];
 
 /// The second tier's share of the files that `compat` runs: each resource once for an ensemble, and once for a server.
 const SAMPLES: &[&str] = &[
@@ -118,10 +115,6 @@ pub(super) fn kazoo(progress: &ProgressLine) -> Result<Outcome> {
 pub(super) fn manual(progress: &ProgressLine) -> Result<Outcome> {
     let batch = Batch { files: vec!["native/tests/manual".into()], workers: workers() };
     with_kazoo("manual", batch, &zebu_or(program::with_lab, progress)?, progress)
-}
-
-pub(crate) fn scarcity(progress: &ProgressLine) -> Result<Outcome> {
-    with_kazoo("scarcity", KAZOO.batch(&SCARCITY, workers()), &zebu_or(program::with_lab, progress)?, progress)
 }
 
 pub(super) fn kazoo_alone(progress: &ProgressLine) -> Result<Outcome> {
