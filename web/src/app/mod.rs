@@ -432,7 +432,8 @@ impl App {
             })
         };
         html! {
-            <Share {saved} {short} scenario={s.scenario().map(|run| run.name().to_owned())} {file}/>
+            <Share {saved} {short} is_exercise={s.is_exercise()}
+                scenario={s.scenario().map(|run| run.name().to_owned())} {file}/>
         }
     }
 

@@ -52,6 +52,10 @@ impl State {
         self.mode.scenario()
     }
 
+    pub fn is_exercise(&self) -> bool {
+        self.mode.exercise().is_some()
+    }
+
     pub fn live(&self) -> Option<&Live> {
         self.mode.live()
     }

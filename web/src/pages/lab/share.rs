@@ -28,6 +28,8 @@ pub struct ShareProps {
     pub saved: String,
     /// A shorter address of the same moment: the text after `#`.
     pub short: Option<String>,
+    /// An exercise begins at its start for other people.
+    pub is_exercise: bool,
     /// The scenario, for embedding.
     pub scenario: Option<String>,
     /// Asked for a file: its name and its text.
@@ -35,7 +37,7 @@ pub struct ShareProps {
 }
 
 #[component]
-pub fn Share(ShareProps { saved, short, scenario, file }: &ShareProps) -> Html {
+pub fn Share(ShareProps { saved, short, is_exercise, scenario, file }: &ShareProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let pasted = use_node_ref();
     let page = browser::page_address();
@@ -67,12 +69,17 @@ pub fn Share(ShareProps { saved, short, scenario, file }: &ShareProps) -> Html {
     let (typed, import) = (pasted.clone(), send.reform(|text| Action::Time(TimeAction::Import(text))));
     let open = import.reform(move |_: MouseEvent| value_of(&typed));
     let chosen = move |event: Event| browser::files::read_text(&event, &import);
+    let (title, about) = if *is_exercise {
+        (Key::ShareExercise, Key::ShareExerciseAbout)
+    } else {
+        (Key::ShareLink, Key::ShareLinkAbout)
+    };
 
     html! {
         <Frame title={t.t(Key::ShareTitle)}>
-            <h3>{ t.t(Key::ShareLink) }</h3>
-            <CopyField label={t.t(Key::ShareLink)} value={address} primary=true testid="share-link"/>
-            <p class="quiet small">{ t.t(if browser::is_local_file() { Key::ShareLinkLocal } else { Key::ShareLinkAbout }) }</p>
+            <h3>{ t.t(title) }</h3>
+            <CopyField label={t.t(title)} value={address} primary=true testid="share-link"/>
+            <p class="quiet small">{ t.t(if browser::is_local_file() { Key::ShareLinkLocal } else { about }) }</p>
             <h3>{ t.t(Key::QrTitle) }</h3>
             <QrCode page={page.clone()} moment={moment.clone()} lesson={lesson.as_ref().map(|name| Route::lesson(name, None).to_string())}/>
             <h3>{ t.t(Key::ShareEmbed) }</h3>
