@@ -69,14 +69,15 @@ fn client(id: u32, waiting: Option<&str>) -> ClientView {
 }
 
 pub fn five() -> WorldView {
-    let mut world = WorldView::default();
-    world.at = Instant(8_400_000);
-    world.events = 412;
-    world.servers = (1..=5).map(server).collect();
-    world.links = vec![
-        LinkView { from: ServerId(1), to: ServerId(5), cut: true, delay_ms: 0 },
-        LinkView { from: ServerId(2), to: ServerId(5), cut: false, delay_ms: 40 },
-    ];
-    world.clients = vec![client(0, Some("set /x A")), client(1, None)];
-    world
+    WorldView {
+        at: Instant(8_400_000),
+        events: 412,
+        servers: (1..=5).map(server).collect(),
+        links: vec![
+            LinkView { from: ServerId(1), to: ServerId(5), cut: true, delay_ms: 0 },
+            LinkView { from: ServerId(2), to: ServerId(5), cut: false, delay_ms: 40 },
+        ],
+        clients: vec![client(0, Some("set /x A")), client(1, None)],
+        ..WorldView::default()
+    }
 }
