@@ -24,6 +24,7 @@ pub struct Session {
     notices: Notices,
     /// Whether the present command has said what it waits for.
     has_explained_wait: Cell<bool>,
+    has_asked: Cell<bool>,
 }
 
 /// Data and stat of a znode.
@@ -33,7 +34,10 @@ impl Session {
     /// Connects.
     pub fn start(options: ClientOptions, notices: Notices) -> (Session, Events) {
         let (client, events) = start(options.clone());
-        (Session { client, options, notices, has_explained_wait: Cell::new(false) }, events)
+        (
+            Session { client, options, notices, has_explained_wait: Cell::new(false), has_asked: Cell::new(false) },
+            events,
+        )
     }
 
     /// Each command says at most once what it waits for.
@@ -58,6 +62,12 @@ impl Session {
     /// The state of the session.
     pub fn state(&self) -> ClientState {
         self.client.status().state
+    }
+
+    /// Whether it is of no use to send a request. If a login is refused early, the first request tells the user that.
+    pub fn is_known_to_be_over(&self) -> bool {
+        let state = self.state();
+        if state == ClientState::AuthFailed { self.has_asked.get() } else { !state.is_alive() }
     }
 
     /// Waits until the session is open, or a server has failed.
@@ -95,12 +105,14 @@ impl Session {
 
     /// Sends a request. Errors name `path`.
     pub async fn ask(&self, path: &str, request: Request) -> Result<Response, Failure> {
+        self.has_asked.set(true);
         let answer = self.wait_for(self.client.request(request)).await;
         answer.map(|(_, response)| response).map_err(|error| self.failure(error, path))
     }
 
     /// Sends a request whose paths ignore the chroot.
     pub async fn ask_outside_chroot(&self, path: &str, request: Request) -> Result<Response, Failure> {
+        self.has_asked.set(true);
         let answer = self.wait_for(self.client.request_beside(request)).await;
         answer.map(|(_, response)| response).map_err(|error| self.failure(error, path))
     }

@@ -272,7 +272,7 @@ impl Shell {
                 let version = env!("CARGO_PKG_VERSION");
                 Ok(Output::new(format!("zebu CLI version: {version}"), json!({ "version": version })))
             }
-            _ if self.closed || !self.session.state().is_alive() => Err(Failure::NotConnected),
+            _ if self.closed || self.session.is_known_to_be_over() => Err(Failure::NotConnected),
             _ => return self.review_and_send(parsed).await,
         };
         self.conclude(name, result).await
