@@ -57,6 +57,7 @@ class ForeignData(MixedTest):
 
             together = ensemble[1].config.read_text()
             ensemble[1].config.write_text(re.sub(r"server\.[23]=.*", "", together))
+            zebu("data", "accept", ensemble[1].config)
             for number in range(3):
                 ensemble[1].start()
                 ensemble.client(ensemble[1]).create(f"/alone{number}")

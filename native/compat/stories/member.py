@@ -96,6 +96,9 @@ class Member(Server):
         self._started_at = time.monotonic()
         super().start()
 
+    def accept_data(self) -> None:
+        hosts.run(*hosts.inside(self.id), os.environ["ZEBU"], "data", "accept", str(self.config))
+
     def is_settled(self) -> bool:
         return self.alive() and time.monotonic() - self._started_at > START_TIME
 

@@ -231,9 +231,19 @@ class Telling:
             self._restart_in_turn(self.final)
         else:
             self._kill(self.first.ids)
+            self._accept_only_voter()
             self._start(self.final.ids, self.final)
             self._crash(crashing)
             self._switch_programs()
+
+    def _accept_only_voter(self) -> None:
+        """One of two voters may go on alone. With weights it can't know that it was one, so its data is accepted."""
+        server = self.servers[self.final.voters[0]]
+        is_needed = len(self.final.voters) == 1 and self.final.has_weights and server.program == "zebu"
+        # The command takes a proxy on the election port for a running server. Such a story fails with the refusal.
+        if is_needed and self.story.route != "proxy":
+            server.configure(self.final)
+            server.accept_data()
 
     def _reconfigure(self) -> None:
         for one in [one for one in self.final.ids if one not in self.first.ids]:
@@ -292,9 +302,9 @@ class Telling:
         """The old file has done what a rescue does: it removed the other voter. Apache's server then no longer starts.
 
         Whether server 1 hears of the newer list first is a race, also among Apache's servers. Its log names the
-        way back.
+        way back. Zebu's server refuses to start alone if it was killed before it had stored who the other voter is.
         """
-        if self.story.programs != "zebu":
+        if self.story.programs != "zebu" or not self.servers[1].alive():
             self._kill(self.final.ids)
             self._start(self.final.ids, self.final)
 
