@@ -3,7 +3,7 @@
 //! The driver sends it a snapshot or the older part of the log. `synchronization.rs` then sends the rest from memory.
 
 use super::Leader;
-use super::learners::LearnerProgress;
+use super::learners::{LOAD_TIME_FACTOR, LearnerProgress};
 use super::synchronization::InitialHistory;
 use crate::effect::{DropReason, Effect};
 use crate::id::{ConnId, Zxid};
@@ -60,9 +60,9 @@ impl Leader {
         let Some(learner) = self.learners.get_mut(&conn) else { return };
         let LearnerProgress::FromDisk { .. } = learner.step else { return };
 
-        // Only the driver knows the size. What is sent in a twentieth of `syncLimit` is loaded well within it.
-        let quick = state.config.sync_time() / 20;
-        if learner.transfer_began.is_some_and(|began| cx.now.mono.since(began) > quick) {
+        // Only the driver knows the size, so the time of the transfer stands for it.
+        learner.transfer_time = learner.transfer_began.map(|began| cx.now.mono.since(began));
+        if learner.transfer_time.is_some_and(|time| time > state.config.sync_time() / LOAD_TIME_FACTOR) {
             learner.has_much_data = true;
         }
 

@@ -5,6 +5,10 @@ use crate::effect::DropReason;
 use crate::error::Violation;
 use crate::id::{ServerId, Zxid};
 use crate::time::Instant;
+use core::time::Duration;
+
+/// A learner loads its history in less than this multiple of the time that the transfer took.
+pub(super) const LOAD_TIME_FACTOR: u32 = 20;
 
 /// A learner, as its leader sees it.
 #[derive(Clone, Debug)]
@@ -28,6 +32,9 @@ pub(super) struct LearnerConn {
     /// What it was sent takes a while to load.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) has_much_data: bool,
+    /// How long the disk took to send it history.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) transfer_time: Option<Duration>,
 }
 
 /// How a voter stands to a leader that is not established yet.
@@ -55,6 +62,7 @@ impl LearnerConn {
             is_applying_history: false,
             transfer_began: None,
             has_much_data: false,
+            transfer_time: None,
         }
     }
 

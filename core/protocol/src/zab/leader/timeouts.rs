@@ -3,7 +3,7 @@
 //! Safety depends on none of this, since each commit needs a quorum anyway. A leader that can't commit stands down so that
 //! its clients and followers look for another one.
 
-use super::learners::{LearnerConn, LearnerProgress};
+use super::learners::{LOAD_TIME_FACTOR, LearnerConn, LearnerProgress};
 use super::{Leader, LeaderStep};
 use crate::collections::{BTreeSet, order};
 use crate::effect::DropReason;
@@ -148,9 +148,12 @@ impl LearnerConn {
             return false;
         }
 
-        // One that joins may keep its connection for `initLimit`, but only data explains so long a silence.
-        let is_silent = self.heard + state.config.sync_time() < now && !self.is_loading();
-        !is_silent
+        // One that joins may keep its connection for `initLimit`, but only data explains a long silence.
+        if !self.is_loading() {
+            return now <= self.heard + state.config.sync_time();
+        }
+        // A state from memory has no time of transfer. Its learner counts for as long as it is connected.
+        self.transfer_time.is_none_or(|time| now <= self.heard + time.saturating_mul(LOAD_TIME_FACTOR))
     }
 }
 

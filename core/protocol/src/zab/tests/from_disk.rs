@@ -192,6 +192,25 @@ fn a_learner_may_take_long_to_apply_its_history() {
     assert_eq!(silence(&mut one), [3]);
 }
 
+/// The only follower falls silent while it loads its history. The other servers may be waiting for a new leader.
+#[test]
+fn a_silent_learner_counts_for_the_quorum_only_as_long_as_its_data_explains() {
+    let mut one = leader();
+    let (tick, sync_time) = (one.peer.state.config.tick, one.peer.state.config.sync_time());
+    one.peer.state.config.init_limit = 100;
+    one.join(3, 3, z(1, 7));
+    one.wait(sync_time / 10);
+    one.step(Input::HistorySent { conn: ConnId(3), upto: z(2, 7) });
+    one.step(Input::Closed { conn: ConnId(1) });
+
+    let silent_since = one.now;
+    while one.peer.server_state() == ServerState::Leading {
+        one.wait(tick / 2);
+    }
+    let waited = one.now.since(silent_since);
+    assert!(waited > sync_time * 2 && waited <= sync_time * 2 + tick, "{waited:?}");
+}
+
 #[test]
 fn a_learner_that_needs_the_whole_state_waits_for_a_new_snapshot() {
     let again = |one: &mut TestPeer, conn| {
