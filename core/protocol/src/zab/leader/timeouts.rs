@@ -51,6 +51,11 @@ impl Leader {
 
     /// Gives up a discovery or a synchronisation that takes too long.
     fn check_deadline(&self, state: &mut PeerState, now: Instant) -> RoleOutcome {
+        // Suppose that the quorum needs this disk, and it hangs. The others could elect a leader among themselves.
+        if self.is_epoch_overdue(state, now) && state.can_be_replaced() {
+            state.slow_discoveries = state.slow_discoveries.saturating_add(1);
+            return Err(StandDown::DiskHangs);
+        }
         if now < self.deadline {
             return Ok(());
         }
@@ -60,6 +65,15 @@ impl Leader {
             state.slow_discoveries = state.slow_discoveries.saturating_add(1);
         }
         Err(StandDown::NoQuorumInTime)
+    }
+
+    /// Whether this leader's disk takes longer for the new epoch than it was allowed for the promise.
+    fn is_epoch_overdue(&self, state: &PeerState, now: Instant) -> bool {
+        let LeaderStep::Synchronization { lsn, .. } = self.step else { return false };
+
+        // The deadline was set when the disk got the epoch, or when a learner last received data.
+        let waiting_since = self.deadline - state.config.init_time();
+        state.synced < lsn && waiting_since + state.discovery_time() < now
     }
 
     /// Drops learners that are silent or acknowledge nothing. Their packets would pile up in memory.

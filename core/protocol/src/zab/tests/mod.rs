@@ -199,6 +199,28 @@ fn notified(effects: &[Effect]) -> Vec<i64> {
     effects.iter().filter_map(to).collect()
 }
 
+/// Its only follower answers all the time, so the quorum only lacks the leader's own disk.
+#[test]
+fn an_elected_server_whose_disk_hangs_at_the_new_epoch_does_not_wait_for_the_init_limit() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
+    one.peer.state.config.init_limit = 100;
+    one.win();
+    one.step(Input::Accepted { conn: ConnId(1) });
+    one.packet(1, PeerMsg::FollowerInfo { accepted: Epoch(0), info: info(1) });
+    one.syncs = false;
+    one.packet(1, PeerMsg::AckEpoch { last: Zxid::ZERO, current: Some(Epoch(0)) });
+    assert_eq!(one.peer.phase(), PhaseName::Synchronization);
+
+    let (tick, sync_time) = (one.peer.state.config.tick, one.peer.state.config.sync_time());
+    let hung_since = one.now;
+    while one.peer.server_state() == ServerState::Leading {
+        one.hear(1, note(ServerState::Following, ME, (0, Zxid::ZERO), one.peer.round()));
+        one.wait(tick / 2);
+    }
+    let waited = one.now.since(hung_since);
+    assert!(waited > sync_time && waited <= sync_time + tick, "{waited:?}");
+}
+
 #[test]
 fn acknowledgements_of_impossible_zxids_are_ignored() {
     let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
