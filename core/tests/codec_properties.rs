@@ -268,6 +268,10 @@ fn learner_info() -> impl Strategy<Value = LearnerInfo> {
     })
 }
 
+fn sessions() -> impl Strategy<Value = Vec<(SessionId, i32)>> {
+    vec((any::<i64>().prop_map(SessionId), any::<i32>()), 0..5)
+}
+
 fn from_leader() -> impl Strategy<Value = PeerMsg> {
     prop_oneof![
         (epoch(), any::<i32>()).prop_map(|(epoch, protocol)| PeerMsg::LeaderInfo { epoch, protocol }),
@@ -283,6 +287,8 @@ fn from_leader() -> impl Strategy<Value = PeerMsg> {
         (any::<i64>(), any::<bool>())
             .prop_map(|(session, valid)| PeerMsg::Revalidated { session: SessionId(session), valid }),
         Just(PeerMsg::Sync),
+        sessions().prop_map(|refused| PeerMsg::Claimed { refused }),
+        Just(PeerMsg::QuorumLost),
         (zxid(), any::<i64>()).prop_map(|(zxid, id)| PeerMsg::CommitAndActivate { zxid, designated: ServerId(id) }),
         (zxid(), any::<i64>(), blob()).prop_map(|(zxid, id, txn)| PeerMsg::InformAndActivate {
             zxid,
@@ -296,8 +302,9 @@ fn from_leader() -> impl Strategy<Value = PeerMsg> {
 fn from_learner() -> impl Strategy<Value = PeerMsg> {
     let forwarded = (any::<i64>(), any::<i32>(), any::<i32>(), blob(), vec(id(), 0..4))
         .prop_map(|(session, cxid, op, body, auth)| Forwarded { session: SessionId(session), cxid, op, body, auth });
-    let touched = vec((any::<i64>().prop_map(SessionId), any::<i32>()), 0..5);
+    let touched = sessions();
     prop_oneof![
+        sessions().prop_map(|sessions| PeerMsg::Claim { sessions }),
         (epoch(), learner_info()).prop_map(|(accepted, info)| PeerMsg::FollowerInfo { accepted, info }),
         (epoch(), learner_info()).prop_map(|(accepted, info)| PeerMsg::ObserverInfo { accepted, info }),
         (zxid(), option::of(epoch())).prop_map(|(last, current)| PeerMsg::AckEpoch { last, current }),

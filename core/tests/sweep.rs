@@ -117,6 +117,8 @@ fn deliberately_broken_rules_are_detected() {
             &[Rule::OneCandidatePerEpoch, Rule::OneLeaderPerEpoch, Rule::EpochsOnlyGrow, Rule::LeaderIsComplete],
         ),
         (BrokenRule::OldQuorumOnly, 20, &[Rule::QuorumBeforeCommit]),
+        (BrokenRule::RepeatWrites, 100, &[Rule::WriteOnce]),
+        (BrokenRule::EndlessHold, 20, &[Rule::HoldEnds]),
     ] {
         let reconfig = broken == BrokenRule::OldQuorumOnly;
         let options = SweepOptions { broken: Some(broken), reconfig, ..SweepOptions::default() };

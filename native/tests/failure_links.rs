@@ -15,7 +15,7 @@ fn the_link_of_a_seed_holds_only_the_given_options() {
     let args = "sim --seed 7 --servers 3 --break ack-before-sync --failures power-cut".split(' ');
     let output = Command::new(env!("CARGO_BIN_EXE_zebu")).args(args).output().unwrap();
     let run = run_in_link(&String::from_utf8_lossy(&output.stdout));
-    let sweep = json!({ "fixed_size": true, "varied": true, "failures": 1 });
+    let sweep = json!({ "fixed_size": true, "varied": true, "may_keep_clients": true, "failures": 1 });
     assert_eq!(run["w"], json!({ "seed": 7, "servers": 3, "broken": "ack-before-sync", "sweep": sweep }));
 }
 

@@ -85,6 +85,10 @@ pub enum Effect {
     Halt(HaltReason),
     /// Something worth reporting to people. Has no other effect.
     Report(ProtocolEvent),
+    /// The server has lost its leader, but keeps its clients. Until the next `Serving`, pause each connection that has a
+    /// session: send it nothing, and process none of its frames. [`ToClient::Close`] ends the pause of a connection.
+    /// Only used with [`ServiceRules::keep_clients`](crate::config::ServiceRules::keep_clients).
+    Hold,
 }
 
 /// The role in which a server serves clients.

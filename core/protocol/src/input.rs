@@ -123,6 +123,9 @@ pub enum Input {
         /// The other server.
         with: ServerId,
     },
+    /// The process is to end. The server takes no more requests, and finishes those in progress. The driver ends it
+    /// when [`Server::may_stop`](crate::server::Server::may_stop) says so.
+    Stop,
 }
 
 /// A client's request to the server. Requests of one connection are answered in order.

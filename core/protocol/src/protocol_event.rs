@@ -183,6 +183,76 @@ pub enum ProtocolEvent {
     /// The server changes its vote from `over`, whose candidate has not become the leader, to `vote`, whose candidate a
     /// quorum can elect.
     CandidateGivenUp { over: Vote, vote: Vote },
+    /// The server has lost its leader, and lets so many clients wait for the next one.
+    ClientsHeld { count: usize },
+    /// The server has a leader again, and so many clients go on with their connections.
+    ClientsKept { count: usize },
+    /// The server has closed the connections of so many clients, because it can't keep them through the election.
+    ClientsNotKept { count: usize, why: NotKept },
+}
+
+/// Why a server has not kept a client through an election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum NotKept {
+    /// The leader had fallen silent or had lost its quorum, so other servers may have gone on for a while.
+    NoQuorum,
+    /// This server was paused, or has left because of its disk, its memory or a wrong packet.
+    OwnFault,
+    /// The election took longer than the client's session timeout allows.
+    TooLong,
+    /// The old or the new leader takes no claims.
+    UnsupportedLeader,
+    /// This server has not joined the very next epoch, so it can't tell what became of the client's requests.
+    OtherEpoch,
+    /// This server got a snapshot, which fires no watches.
+    Snapshot,
+    /// The session has ended, or has moved to another server.
+    SessionGone,
+    /// This server leads now, and has `leaderServes=no`.
+    LeaderDoesNotServe,
+}
+
+impl NotKept {
+    /// All reasons.
+    pub const ALL: [NotKept; 8] = [
+        NotKept::NoQuorum,
+        NotKept::OwnFault,
+        NotKept::TooLong,
+        NotKept::UnsupportedLeader,
+        NotKept::OtherEpoch,
+        NotKept::Snapshot,
+        NotKept::SessionGone,
+        NotKept::LeaderDoesNotServe,
+    ];
+
+    /// A stable name, for metrics.
+    pub const fn name(self) -> &'static str {
+        match self {
+            NotKept::NoQuorum => "no_quorum",
+            NotKept::OwnFault => "own_fault",
+            NotKept::TooLong => "too_long",
+            NotKept::UnsupportedLeader => "unsupported_leader",
+            NotKept::OtherEpoch => "other_epoch",
+            NotKept::Snapshot => "snapshot",
+            NotKept::SessionGone => "session_gone",
+            NotKept::LeaderDoesNotServe => "leader_does_not_serve",
+        }
+    }
+
+    /// The reason in words.
+    pub const fn text(self) -> &'static str {
+        match self {
+            NotKept::NoQuorum => "the leader was silent or had no quorum",
+            NotKept::OwnFault => "this server was paused, or could not go on in its role",
+            NotKept::TooLong => "there was no leader for a third of the session timeout",
+            NotKept::UnsupportedLeader => "the leader runs Apache's server, an older Zebu, or has keepClients=false",
+            NotKept::OtherEpoch => "this server has not joined the very next epoch",
+            NotKept::Snapshot => "this server needed a snapshot, which fires no watches",
+            NotKept::SessionGone => "the session has ended or moved to another server",
+            NotKept::LeaderDoesNotServe => "this server leads now, and has leaderServes=no",
+        }
+    }
 }
 
 impl fmt::Display for ProtocolEvent {
@@ -288,6 +358,11 @@ impl fmt::Display for ProtocolEvent {
             ProtocolEvent::CandidateGivenUp { over, vote } => {
                 write!(f, "voting for {} instead of {}, which has not become the leader", show(vote), show(over))
             }
+            ProtocolEvent::ClientsHeld { count } => write!(f, "holding {} until there is a leader", clients(*count)),
+            ProtocolEvent::ClientsKept { count } => write!(f, "kept {} through the election", clients(*count)),
+            ProtocolEvent::ClientsNotKept { count, why } => {
+                write!(f, "disconnected {}: {}", clients(*count), why.text())
+            }
         }
     }
 }
@@ -343,6 +418,11 @@ fn list(ids: &[ServerId]) -> String {
 fn servers(ids: &[ServerId]) -> String {
     let noun = if ids.len() == 1 { "server" } else { "servers" };
     format!("{noun} {}", list(ids))
+}
+
+fn clients(count: usize) -> String {
+    let noun = if count == 1 { "client" } else { "clients" };
+    format!("{count} {noun}")
 }
 
 fn members(voters: &[ServerId], observers: &[ServerId]) -> String {

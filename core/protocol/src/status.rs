@@ -32,6 +32,10 @@ pub enum Deadline {
     ReadOnly,
     /// Go on counting the subtree of a new quota.
     QuotaCount,
+    /// Close the connections of clients that can't wait for a leader any longer.
+    Hold,
+    /// Stop, although requests are still in progress.
+    Stop,
 }
 
 /// What a running timer is for, as shown in the lab.

@@ -28,9 +28,9 @@ pub(crate) const RARE_SETTINGS: [&str; 5] =
 
 const ZOOKEEPER_MESSAGES: &str = "VOTE,FOLLOWERINFO,OBSERVERINFO,LEADERINFO,ACKEPOCH,DIFF,TRUNC,SNAP,NEWLEADER,\
     UPTODATE,PROPOSAL,ACK,COMMIT,INFORM,PING,PONG,REQUEST,REVALIDATE,SYNC,COMMITANDACTIVATE,INFORMANDACTIVATE,\
-    CONNECT,CONNECTED,CLOSE,EVENT,create,delete,stat,get,set,getAcl,setAcl,ls,sync,ping,check,multi,addauth,\
-    setWatches,sasl,reconfig,checkWatches,removewatches,multiRead,getEphemerals,getAllChildrenNumber,addWatch,\
-    whoami,close,reply";
+    CLAIM,QUORUMLOST,CONNECT,CONNECTED,CLOSE,EVENT,create,delete,stat,get,set,getAcl,setAcl,ls,sync,ping,check,\
+    multi,addauth,setWatches,sasl,reconfig,checkWatches,removewatches,multiRead,getEphemerals,\
+    getAllChildrenNumber,addWatch,whoami,close,reply";
 
 const MODEL_MESSAGES: &str = "PREPARE,YES,NO,COMMIT,ABORT,ACK,DECISION?,UNCERTAIN,PRE-COMMIT,STATE?,\
     PRE-COMMITTED,PROMISE,REFUSED,ACCEPT,ACCEPTED,CHOSEN,HAND OVER,ALIVE,CEPOCH,NEWEPOCH,\

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use zebu_protocol::config::MemberKind;
 use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
-use zebu_protocol::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
+use zebu_protocol::protocol_event::{NotKept, PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
 use zebu_protocol::status::{Status, Timer, TimerKind};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::quota::{Counted, Excess};
@@ -116,11 +116,18 @@ enums! {
         30 LeadershipTransferred { to },
         31 ConfigRejected { from, version },
         32 CandidateGivenUp { over, vote },
+        33 ClientsHeld { count },
+        34 ClientsKept { count },
+        35 ClientsNotKept { count, why },
     }
     StandDown {
         0 NoQuorumInTime, 1 LostQuorum, 2 LeaderSilent, 3 LeaderGone, 4 LeaderUnreachable, 5 LeaderViolation,
         6 StaleLeader, 7 CannotTruncate, 8 CounterUsedUp, 9 LeaderNotEstablished, 10 Reconfigured, 11 DiskHangs,
         12 NotLeading, 13 OtherLeader, 14 NoRoom,
+    }
+    NotKept {
+        0 NoQuorum, 1 OwnFault, 2 TooLong, 3 UnsupportedLeader, 4 OtherEpoch, 5 Snapshot, 6 SessionGone,
+        7 LeaderDoesNotServe,
     }
     Role { 0 Looking, 1 Following, 2 Leading, 3 Observing }
     PhaseName { 0 Election, 1 Discovery, 2 Synchronization, 3 Broadcast }

@@ -29,16 +29,21 @@ fn chosen_mistake(list: &NodeRef) -> (Option<BrokenRule>, Option<PublishedBug>) 
     (RULES.iter().find(|(name, _)| *name == chosen).map(|(_, rule)| *rule), PublishedBug::named(&chosen))
 }
 
+fn is_checked(switch: &NodeRef) -> bool {
+    switch.cast::<HtmlInputElement>().is_some_and(|input| input.checked())
+}
+
 #[component]
 pub fn Setup(SetupProps { spec, bug }: &SetupProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let (servers, observers, seed, rule) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
-    let (protocol, reconfig) = (use_node_ref(), use_node_ref());
-    let (fields, mistake, switch) =
-        ([&protocol, &servers, &observers, &seed].map(NodeRef::clone), rule.clone(), reconfig.clone());
+    let (protocol, reconfig, keep_clients) = (use_node_ref(), use_node_ref(), use_node_ref());
+    let switches = [&reconfig, &keep_clients].map(NodeRef::clone);
+    let (fields, mistake) = ([&protocol, &servers, &observers, &seed].map(NodeRef::clone), rule.clone());
     let onsubmit = on_submit(send, move || {
         let ([protocol, servers, observers, seed], (broken, bug)) =
             (fields.each_ref().map(value_of), chosen_mistake(&mistake));
+        let [reconfig, keep_clients] = switches.each_ref().map(is_checked);
         [Action::Setup {
             protocol: PROTOCOLS.iter().find(|(name, _)| *name == protocol).map_or_default(|(_, p)| *p),
             // What is no number is refused like one out of range.
@@ -47,7 +52,8 @@ pub fn Setup(SetupProps { spec, bug }: &SetupProps) -> Html {
             seed: seed_of(&seed),
             broken,
             bug,
-            reconfig: switch.cast::<HtmlInputElement>().is_some_and(|i| i.checked()),
+            reconfig,
+            keep_clients,
         }]
     });
     let search = {
@@ -84,6 +90,10 @@ pub fn Setup(SetupProps { spec, bug }: &SetupProps) -> Html {
                     <input type="number" ref={observers} min="0" max={OBSERVERS.to_string()} value={spec.observers.to_string()}/>
                 </label>
                 <label class="check"><input type="checkbox" ref={reconfig} checked={spec.reconfig}/>{ t.t(Key::MembersSetup) }</label>
+                <label class="check">
+                    <input type="checkbox" ref={keep_clients} checked={spec.service.keep_clients}/>
+                    { t.t(Key::SetupKeepClients) }
+                </label>
                 <label>{ t.t(Key::SetupSeed) }
                     <span class="with-button">
                         <input type="text" inputmode="numeric" ref={seed} value={spec.seed.to_string()} maxlength="24"/>

@@ -94,7 +94,8 @@ impl fmt::Display for StopVerdict {
             StopVerdict::Observer => f.write_str("it has no vote; only its own clients have to reconnect"),
             StopVerdict::QuorumRemains(ids) => write!(f, "a quorum remains: {}", servers(ids)),
             StopVerdict::Election(ids) => {
-                write!(f, "a quorum remains: {}. Then writes pause for an election", servers(ids))
+                let clients = "With keepClients, only its own clients have to reconnect";
+                write!(f, "a quorum remains: {}. Then writes pause for an election. {clients}", servers(ids))
             }
             StopVerdict::AlreadyOut => {
                 f.write_str("it is already down or without a leader. Start it again, since the others may need it")

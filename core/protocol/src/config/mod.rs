@@ -36,6 +36,10 @@ pub enum BrokenRule {
     IgnoreEpoch,
     /// A reconfiguration only needs a quorum of the old configuration.
     OldQuorumOnly,
+    /// A server that has kept its clients forwards their writes again, also those that are in the new history.
+    RepeatWrites,
+    /// A server without a leader keeps its clients for as long as the election takes.
+    EndlessHold,
 }
 
 /// The configuration that a server gets at startup.
@@ -85,6 +89,9 @@ pub struct Config {
     /// Whether the server continues if its digest differs from the leader's (`digest.enabled=false`).
     #[serde(default)]
     pub ignore_digests: bool,
+    /// Whether the driver closes the connections of clients while this server leads (`leaderServes=no`).
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub leader_refuses_clients: bool,
     /// Settings of the service for clients.
     pub service: ServiceRules,
     /// The rules of access. They contain passwords, so they are never written anywhere.
@@ -117,6 +124,7 @@ impl Config {
             skip_finalize_wait: false,
             standalone: false,
             ignore_digests: false,
+            leader_refuses_clients: false,
             service: ServiceRules::default(),
             access: Arc::default(),
             broken: None,

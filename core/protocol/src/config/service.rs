@@ -101,6 +101,10 @@ pub struct ServiceRules {
     pub read_only: bool,
     /// The largest transaction, in bytes. Every server must accept it, and every log must be able to store it.
     pub max_txn: usize,
+    /// Whether a server keeps its clients through a short election (`keepClients`). Its driver must then carry out
+    /// [`Effect::Hold`](crate::effect::Effect::Hold).
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub keep_clients: bool,
 }
 
 impl Default for ServiceRules {
@@ -112,6 +116,7 @@ impl Default for ServiceRules {
             local_sessions: LocalSessions::Off,
             read_only: false,
             max_txn: MAX_FIELD,
+            keep_clients: false,
         }
     }
 }

@@ -312,6 +312,17 @@ impl SessionTracker {
         self.touch(session, timeout_ms, owner, now)
     }
 
+    /// The client has stayed connected to `owner` through the election. Returns false if the session doesn't exist, or
+    /// if another server has it already.
+    pub(crate) fn claim(&mut self, session: SessionId, timeout_ms: i32, owner: Owner, now: Instant) -> bool {
+        self.check_owner(session, owner).is_ok() && self.touch(session, timeout_ms, owner, now)
+    }
+
+    /// Whether the session is alive, and belongs to another server than `server`.
+    pub(crate) fn belongs_to_other(&self, session: SessionId, server: Owner) -> bool {
+        self.live(session).is_some_and(|tracked| !tracked.may_belong_to(server))
+    }
+
     /// When a session expires unless it is heard from.
     pub fn expires(&self, session: SessionId) -> Option<Instant> {
         self.live(session).map(|tracked| Instant::from_millis(tracked.bucket))

@@ -60,7 +60,7 @@ impl Service {
 
     /// Continues an existing session on a new connection. A learner has to ask the leader whether a global session is
     /// alive.
-    fn resume_session<R>(
+    fn resume_session<R: ReadStore>(
         &mut self,
         cx: &mut Context<'_, R>,
         conn: ClientConnId,
@@ -80,8 +80,8 @@ impl Service {
             return;
         }
 
-        if let Some(lead) = &mut self.lead {
-            if lead.tracker.resume(session, timeout_ms, Owner::Local, cx.now.mono) {
+        if self.lead.is_some() {
+            if self.move_session(cx, session, timeout_ms, Owner::Local) {
                 self.attach_session(conn, &request, timeout_ms, cx.fx);
             } else {
                 report_expired(cx.fx, conn, &request);
@@ -99,15 +99,17 @@ impl Service {
     }
 
     /// Leader: a client wants to continue its session at a learner.
-    pub(super) fn on_revalidate<R>(
+    pub(super) fn on_revalidate<R: ReadStore>(
         &mut self,
         cx: &mut Context<'_, R>,
         learner: ConnId,
         session: SessionId,
         timeout_ms: i32,
     ) {
-        let Some(lead) = &mut self.lead else { return };
-        let valid = lead.tracker.resume(session, timeout_ms, Owner::Conn(learner), cx.now.mono);
+        if self.lead.is_none() {
+            return;
+        }
+        let valid = self.move_session(cx, session, timeout_ms, Owner::Conn(learner));
         if valid {
             self.close_old_connection(session, cx.fx);
         }
@@ -189,6 +191,10 @@ impl Service {
             && self.connections.get(&session) == Some(&conn)
         {
             self.connections.remove(&session);
+        }
+        self.abandoned.remove(&conn);
+        if let Some(hold) = &mut self.hold {
+            hold.forget(conn);
         }
         self.opening.retain(|_, (asker, _)| *asker != conn);
         for (asker, _, _) in self.revalidating.values_mut().flatten() {

@@ -38,9 +38,14 @@ impl Service {
             PeerEvent::Joined => {
                 self.confirm_state(cx);
                 let leader = cx.peer.leader().unwrap_or(ServerId::NONE);
-                self.start_serving(Serving { role: cx.peer.server_state(), epoch: cx.peer.epoch(), leader }, cx.fx);
+                self.on_leader_found(cx, Serving { role: cx.peer.server_state(), epoch: cx.peer.epoch(), leader });
             }
+            // An attempt to find a leader has failed, and the clients go on waiting.
+            PeerEvent::Stopped if self.is_holding() => {}
             PeerEvent::Stopped => self.stop_serving(cx.store, cx.fx),
+            PeerEvent::LeaderLost(heard_at) => self.on_leader_lost(cx, heard_at),
+            PeerEvent::Claim { conn, sessions } => self.on_claim(cx, conn, sessions),
+            PeerEvent::Claimed { refused } => self.on_claimed(cx, &refused),
             PeerEvent::Request { conn, request } => self.on_forwarded(cx, conn, request),
             PeerEvent::Revalidate { conn, session, timeout_ms } => self.on_revalidate(cx, conn, session, timeout_ms),
             PeerEvent::Revalidated { session, valid } => self.on_revalidated(session, valid, cx.fx),
@@ -67,7 +72,7 @@ impl Service {
 
     /// Leader: a learner has forwarded a write or a sync.
     fn on_forwarded<R: ReadStore>(&mut self, cx: &mut Context<'_, R>, learner: ConnId, request: Forwarded) {
-        if self.lead.is_none() {
+        if self.lead.is_none() || cx.peer.drops_requests() {
             return;
         }
         if request.op == OpCode::Sync.code() {
@@ -110,7 +115,7 @@ impl Service {
         });
 
         let epoch = cx.peer.epoch();
-        self.start_serving(Serving { role: ServerState::Leading, epoch, leader: self.config.id }, cx.fx);
+        self.on_leader_found(cx, Serving { role: ServerState::Leading, epoch, leader: self.config.id });
         // An orphan is a session that no longer exists, but still has ephemeral znodes. Closing it deletes them.
         for session in orphans {
             self.propose_own(cx, session, PrepRequest::CloseSession);
@@ -132,7 +137,9 @@ impl Service {
         self.waiting.clear();
         self.forwarded_syncs.clear();
         self.local.clear(self.config.tick);
-        if self.serving.take().is_some() {
+        self.abandoned.clear();
+        let has_held = self.hold.take().is_some();
+        if self.serving.take().is_some() || has_held {
             store.clear_watches();
             fx.push(Effect::Serving(None));
         }

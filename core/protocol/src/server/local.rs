@@ -1,7 +1,7 @@
 //! What a server answers without a leader: local sessions, which only it knows, and read-only service while there is no
 //! leader.
 //!
-//! A local session is opened without a transaction and ends when its server stops serving. Its writes go to the leader
+//! A local session is opened without a transaction and ends when its server closes all connections. Its writes go to the leader
 //! like all others, and the leader does not check the session. Only ephemeral znodes need a session that all servers
 //! know. So before such a write, a createSession makes the session global. From then on the leader manages it.
 
@@ -16,7 +16,7 @@ use crate::effect::{CloseReason, Effects, Serving, ToClient};
 use crate::error::ZkError;
 use crate::id::{ClientConnId, ServerId, SessionId};
 use crate::processor::{Owner, SessionTracker};
-use crate::protocol_event::ProtocolEvent;
+use crate::protocol_event::{NotKept, ProtocolEvent};
 use crate::time::{Instant, Now};
 use crate::wire::client::{ConnectRequest, Request};
 use crate::wire::notification::ServerState;
@@ -87,6 +87,7 @@ impl Service {
     }
 
     fn start_read_only<R: ReadStore>(&mut self, cx: &mut Context<'_, R>) {
+        self.end_hold(cx, NotKept::TooLong);
         if !self.has_had_leader() {
             // Nobody can say how much of the log is committed. Apache's server shows all of it too.
             let mut state_machine = ServiceStateMachine { service: self, store: cx.store, now: cx.now };

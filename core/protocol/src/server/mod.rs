@@ -19,9 +19,13 @@ mod context;
 mod create2;
 mod digests;
 mod events;
+mod hold;
+mod in_flight;
 mod liveness;
 mod local;
 mod local_state;
+#[doc(hidden)]
+pub mod moves;
 mod proposal_buffer;
 mod proposals;
 pub mod read_store;
@@ -261,6 +265,7 @@ impl<R: ReadStore> Server<R> {
         }
 
         let cx = &mut Context { peer: &mut self.peer, store: &mut self.store, now, fx };
+        self.service.review_hold(cx);
         loop {
             while let Some(event) = cx.peer.next_event() {
                 self.service.on_event(cx, event);
@@ -282,6 +287,18 @@ impl<R: ReadStore> Server<R> {
             fx.push(Effect::Serving(None));
             fx.push(Effect::Halt(why));
         }
+    }
+
+    /// Whether the driver may end this server after [`Input::Stop`]: no request is in progress, or the time for them is
+    /// over. A request that has no answer by then was not carried out, unless the time was too short.
+    pub fn may_stop(&self) -> bool {
+        let Some(stop_by) = self.peer.stop_by() else { return false };
+        // A leader also decides the requests of other servers. If it left a proposal open, the next leader might lack it.
+        let is_busy = match self.service.lead {
+            Some(_) => self.peer.sync_point().is_some(),
+            None => self.service.has_requests_in_flight(),
+        };
+        !is_busy || stop_by <= self.last_step
     }
 
     /// When `Tick` is due next, and what for.
@@ -354,6 +371,7 @@ impl<R: ReadStore> Server<R> {
     /// Disables or restores a protocol rule. Only for the lab and the simulator.
     pub fn break_rule(&mut self, rule: Option<BrokenRule>) {
         self.peer.break_rule(rule);
+        self.service.config.broken = rule;
     }
 
     /// A summary of the server's state.

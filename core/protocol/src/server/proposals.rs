@@ -81,7 +81,7 @@ impl Service {
         self.propose_own(cx, SessionId::NONE, PrepRequest::DeleteContainer { path: (*path).into() });
     }
 
-    fn prepare_and_propose<R: ReadStore>(
+    pub(super) fn prepare_and_propose<R: ReadStore>(
         &mut self,
         cx: &mut Context<'_, R>,
         session: SessionId,

@@ -4,9 +4,10 @@
 //! `Service::waiting` until its reply is known and all earlier requests are answered. A *sync* here is the client's
 //! request of that name, not a write to the disk.
 
-use super::create2;
 use super::read_store::ReadStore;
 use super::service::{OwnSync, PendingSync, Service, SyncFor, Waiting, close};
+use super::{create2, moves};
+use crate::config::BrokenRule;
 use crate::effect::{CloseReason, Effect, Effects, ToClient};
 use crate::id::{SessionId, Zxid};
 use crate::protocol_event::ProtocolEvent;
@@ -39,6 +40,9 @@ impl Service {
         match txn.body {
             TxnBody::CreateSession { timeout_ms } => self.on_session_opened(session, timeout_ms, now, fx),
             TxnBody::CloseSession { .. } => self.on_session_closed(store, txn, now, fx),
+            TxnBody::Error { .. } if moves::is_move(&txn.header) => self.on_move_applied(&txn.header),
+            // The write stays in its queue, and is forwarded again.
+            _ if self.is_holding() && self.config.broken == Some(BrokenRule::RepeatWrites) => {}
             _ => {
                 self.answer(store, txn, outcome, fx);
             }
@@ -101,7 +105,7 @@ impl Service {
     }
 
     /// Sends the oldest replies of a session that no longer wait for anything.
-    fn send_ready_replies(&mut self, store: &impl ReadStore, session: SessionId, fx: &mut Effects) {
+    pub(super) fn send_ready_replies(&mut self, store: &impl ReadStore, session: SessionId, fx: &mut Effects) {
         while let Some(queue) = self.waiting.get_mut(&session) {
             let Some(ready) = queue.pop_front_if(|waiting| waiting.is_ready()) else {
                 if queue.is_empty() {

@@ -4,6 +4,7 @@
 use super::client_write::ClientWrite;
 use super::context::Context;
 use super::create2;
+use super::in_flight::RequestCopy;
 use super::local::WriteRoute;
 use super::read_store::ReadStore;
 use super::service::{OwnSync, Service, SyncFor, Waiting, close};
@@ -31,6 +32,10 @@ impl Service {
                 self.forget_conn(conn);
                 cx.store.apply(|state, _| state.watches.remove_conn(conn));
             }
+            Submission::Connect(_) if cx.peer.stop_by().is_some() => close(cx.fx, conn, CloseReason::NotServing),
+            // The request is not carried out. Its connection ends when the earlier ones are answered.
+            _ if cx.peer.stop_by().is_some() => {}
+            _ if self.is_holding() => self.defer(cx, conn, request),
             _ if self.serving.is_none() => close(cx.fx, conn, CloseReason::NotServing),
             Submission::Connect(request) => self.on_connect(cx, conn, request),
             Submission::Filler => self.request_filler(cx),
@@ -118,22 +123,29 @@ impl Service {
     /// Queues a client's write behind its earlier requests, and passes it to the leader.
     fn submit_write<R: ReadStore>(&mut self, cx: &mut Context<'_, R>, write: ClientWrite) {
         let ClientWrite { conn, session, xid, op, body, auth } = write;
-        let waiting = Waiting {
-            closes: op == OpCode::CloseSession,
-            create2_at: create2::positions(op, &body),
-            ..Waiting::write(conn, xid)
-        };
-        self.waiting.entry(session).or_default().push_back(waiting);
+        let create2_at = create2::positions(op, &body);
+        let request = Forwarded { session, cxid: xid, op: create2::op_for_leader(op).code(), body, auth };
 
-        let op = create2::op_for_leader(op).code();
-        self.pass_to_leader(cx, Forwarded { session, cxid: xid, op, body, auth });
+        let queue = self.waiting.entry(session).or_default();
+        let copy = self.config.service.keep_clients.then(|| RequestCopy::of_write(&request, queue.back()));
+        queue.push_back(Waiting { closes: op == OpCode::CloseSession, create2_at, copy, ..Waiting::write(conn, xid) });
+        self.pass_to_leader(cx, request);
     }
 
     /// Queues a client's sync behind its earlier requests, and passes it to the leader.
     fn submit_sync<R>(&mut self, cx: &mut Context<'_, R>, sync: OwnSync) {
         let OwnSync { session, conn, xid, .. } = sync;
-        let waiting = Waiting { sync: true, ..Waiting::write(conn, xid) };
-        self.waiting.entry(session).or_default().push_back(waiting);
+        let copy = self.rules().keep_clients.then(|| RequestCopy::Sync { path: sync.path.clone() });
+        self.waiting.entry(session).or_default().push_back(Waiting { sync: true, copy, ..Waiting::write(conn, xid) });
+        self.pass_sync_to_leader(cx, sync);
+    }
+
+    /// Lets the leader confirm a sync of this server's client.
+    pub(super) fn pass_sync_to_leader<R>(&mut self, cx: &mut Context<'_, R>, sync: OwnSync) {
+        let OwnSync { session, xid, .. } = sync;
+        if cx.peer.drops_requests() {
+            return;
+        }
         if self.lead.is_some() {
             self.on_sync(cx.peer, cx.now, SyncFor::Own(sync), cx.fx);
             return;

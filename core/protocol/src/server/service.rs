@@ -8,11 +8,13 @@
 //! `requests.rs`, `proposals.rs` and `replies.rs`.
 
 use super::digests::Digests;
+use super::hold::Hold;
+use super::in_flight::RequestCopy;
 use super::local_state::LocalState;
 use super::proposal_buffer::ProposalBuffer;
 use super::refusals::Refusals;
 use super::trigger::SnapshotTrigger;
-use crate::collections::BTreeMap;
+use crate::collections::{BTreeMap, BTreeSet};
 use crate::config::{AccessRules, Config, Ensemble, ServiceRules};
 use crate::effect::{CloseReason, Effect, Effects, HaltReason, Serving, ToClient};
 use crate::id::{ClientConnId, ConnId, SessionId, Zxid};
@@ -58,12 +60,16 @@ pub(super) struct Waiting {
     /// The positions of its create2 operations: see `create2.rs`.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Vec::is_empty"))]
     pub create2_at: Vec<usize>,
+    /// With `keepClients`: what to forward again after an election, if it is a write or a sync.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub copy: Option<RequestCopy>,
 }
 
 impl Waiting {
     /// A write that its transaction answers.
     pub fn write(conn: ClientConnId, xid: i32) -> Waiting {
-        Waiting { conn, xid, closes: false, sync: false, ready_reply: None, read: None, create2_at: Vec::new() }
+        let create2_at = Vec::new();
+        Waiting { conn, xid, closes: false, sync: false, ready_reply: None, read: None, create2_at, copy: None }
     }
 
     /// A request with a known reply that has to wait its turn.
@@ -177,6 +183,15 @@ pub struct Service {
     pub(super) ids: SessionIds,
     /// `None` while the server serves no clients.
     pub(super) serving: Option<Serving>,
+    /// `None` unless the server keeps its clients while it has no leader.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) hold: Option<Hold>,
+    /// Connections whose sessions have moved to another server, as the history shows.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "BTreeSet::is_empty"))]
+    pub(super) abandoned: BTreeSet<ClientConnId>,
+    /// With `keepClients`: when this server has last noticed that it was paused.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) paused_at: Option<Instant>,
     /// `None` unless this server is the established leader.
     pub(super) lead: Option<LeaderService>,
     pub(super) local: LocalState,
@@ -228,6 +243,9 @@ impl Service {
             local: LocalState::new(config.tick),
             config: config.clone(),
             serving: None,
+            hold: None,
+            abandoned: BTreeSet::new(),
+            paused_at: None,
             lead: None,
             sessions: BTreeMap::new(),
             connections: BTreeMap::new(),
@@ -347,6 +365,8 @@ impl Service {
             self.local.sessions.next_deadline().map(|at| (at, Deadline::Session)),
             lead.map(|lead| (lead.containers.next_deadline(), Deadline::Containers)),
             self.read_only_at().map(|at| (at, Deadline::ReadOnly)),
+            self.hold_deadline().map(|at| (at, Deadline::Hold)),
+            peer.stop_by().map(|at| (at, Deadline::Stop)),
         ];
         deadlines.into_iter().flatten().min_by_key(|(at, _)| *at)
     }

@@ -33,6 +33,9 @@ impl<R: ReadStore> ServiceStateMachine<'_, R> {
         self.service.show_members(&mut tree, self.now.wall_ms);
         tree.set_rules(self.service.access());
         self.service.replaced(tree.applied());
+        if let Some(hold) = &mut self.service.hold {
+            hold.on_tree_replaced();
+        }
         self.store.apply(|state, _| {
             tree.succeed(&state.tree);
             state.tree = tree;
@@ -66,6 +69,9 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
             Err(e) => return self.fail(format!("committed transaction {zxid} can't be decoded: {e}")),
         };
 
+        if self.service.is_holding() {
+            self.service.confirm_syncs_before(self.store, &txn.header, fx);
+        }
         let (applied, fired) = self.store.apply_txn(&txn);
         if applied.diverged && self.service.checks_digest_of(zxid) {
             let tolerated = self.service.digests.on_mismatch(zxid, self.now.mono, fx);

@@ -113,6 +113,14 @@ pub enum PeerMsg {
     /// [`SHORTAGE`], in both directions: a server is short of disk or memory, or with `None` not any more. Only Zebu's
     /// servers get it.
     Shortage(Option<Shortage>),
+    /// "ZBC" and 1, learner to leader: these sessions, with their timeouts in milliseconds, have stayed connected to the
+    /// learner through the election. Only a leader that has offered to take claims gets it.
+    Claim { sessions: Vec<(SessionId, i32)> },
+    /// "ZBC" and 1, leader to learner: the sessions of the oldest claim belong to the learner, except for these.
+    Claimed { refused: Vec<(SessionId, i32)> },
+    /// "ZBQ" and 1, leader to learner: the leader stands down for lack of a quorum, so the learner must not keep its
+    /// clients. Only servers that take claims get it.
+    QuorumLost,
 }
 
 impl PeerMsg {
@@ -140,6 +148,8 @@ impl PeerMsg {
             PeerMsg::CommitAndActivate { .. } => "COMMITANDACTIVATE",
             PeerMsg::InformAndActivate { .. } => "INFORMANDACTIVATE",
             PeerMsg::Shortage(_) => "SHORTAGE",
+            PeerMsg::Claim { .. } | PeerMsg::Claimed { .. } => "CLAIM",
+            PeerMsg::QuorumLost => "QUORUMLOST",
             PeerMsg::Unknown { .. } => "UNKNOWN",
         }
     }
@@ -167,6 +177,9 @@ impl PeerMsg {
             | PeerMsg::Revalidated { .. }
             | PeerMsg::Sync
             | PeerMsg::Shortage(_)
+            | PeerMsg::Claim { .. }
+            | PeerMsg::Claimed { .. }
+            | PeerMsg::QuorumLost
             | PeerMsg::Unknown { .. } => None,
         }
     }
@@ -193,6 +206,8 @@ mod kind {
     pub const LEADERINFO: i32 = 17;
     pub const ACKEPOCH: i32 = 18;
     pub const INFORMANDACTIVATE: i32 = 19;
+    pub const CLAIM: i32 = i32::from_be_bytes(*b"ZBC\x01");
+    pub const QUORUMLOST: i32 = i32::from_be_bytes(*b"ZBQ\x01");
 }
 
 /// The end of a SNAP: a string with its length.
@@ -319,14 +334,7 @@ impl PeerMsg {
             PeerMsg::Commit { zxid } => put_packet(out, kind::COMMIT, *zxid, None),
             PeerMsg::Inform { zxid, txn } => put_packet(out, kind::INFORM, *zxid, Some(txn)),
             PeerMsg::Ping { zxid } => put_packet(out, kind::PING, *zxid, None),
-            PeerMsg::Pong { zxid, touched } => {
-                let mut data = BytesMut::with_capacity(touched.len() * SESSION_SIZE);
-                for (session, timeout_ms) in touched {
-                    data.put_i64(session.0);
-                    data.put_i32(*timeout_ms);
-                }
-                put_packet(out, kind::PING, *zxid, Some(&data));
-            }
+            PeerMsg::Pong { zxid, touched } => put_sessions(out, kind::PING, *zxid, touched),
             PeerMsg::Request(forwarded) => put_request(out, forwarded),
             PeerMsg::Revalidate { session, timeout_ms } => {
                 let mut data = [0; SESSION_SIZE];
@@ -353,9 +361,23 @@ impl PeerMsg {
                 put_packet(out, kind::INFORMANDACTIVATE, *zxid, Some(&data));
             }
             PeerMsg::Shortage(shortage) => put_packet(out, SHORTAGE, Shortage::encode(*shortage), None),
+            PeerMsg::Claim { sessions } | PeerMsg::Claimed { refused: sessions } => {
+                put_sessions(out, kind::CLAIM, NO_ZXID, sessions);
+            }
+            PeerMsg::QuorumLost => put_packet(out, kind::QUORUMLOST, NO_ZXID, None),
             PeerMsg::Unknown { kind, zxid } => put_packet(out, *kind, *zxid, None),
         }
     }
+}
+
+/// Appends a packet whose data are sessions with their timeouts in milliseconds.
+fn put_sessions(out: &mut BytesMut, kind: i32, zxid: Zxid, sessions: &[(SessionId, i32)]) {
+    let mut data = BytesMut::with_capacity(sessions.len() * SESSION_SIZE);
+    for (session, timeout_ms) in sessions {
+        data.put_i64(session.0);
+        data.put_i32(*timeout_ms);
+    }
+    put_packet(out, kind, zxid, Some(&data));
 }
 
 /// Appends a REQUEST, the only packet with identities.
@@ -375,7 +397,7 @@ fn put_request(out: &mut BytesMut, forwarded: &Forwarded) {
     }
 }
 
-/// The sender of the packets to decode. PING and REVALIDATE depend on it.
+/// The sender of the packets to decode. PING, REVALIDATE and CLAIM depend on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sender {
     /// The leader.
@@ -580,7 +602,7 @@ impl PacketDecoder {
                 PeerMsg::InformAndActivate { zxid, designated, txn: fields.rest() }
             }
             kind::PING if from_leader => PeerMsg::Ping { zxid },
-            kind::PING => PeerMsg::Pong { zxid, touched: touched_sessions(data.unwrap_or_default())? },
+            kind::PING => PeerMsg::Pong { zxid, touched: sessions_in(data, "PING's session")? },
             kind::REQUEST => {
                 let mut fields = fields_of(data, "REQUEST's data")?;
                 PeerMsg::Request(Forwarded {
@@ -602,6 +624,9 @@ impl PacketDecoder {
             }
             kind::SYNC => PeerMsg::Sync,
             SHORTAGE => PeerMsg::Shortage(Shortage::decode(zxid)),
+            kind::CLAIM if from_leader => PeerMsg::Claimed { refused: sessions_in(data, "CLAIM's session")? },
+            kind::CLAIM => PeerMsg::Claim { sessions: sessions_in(data, "CLAIM's session")? },
+            kind::QUORUMLOST => PeerMsg::QuorumLost,
             kind => PeerMsg::Unknown { kind, zxid },
         })
     }
@@ -612,14 +637,14 @@ fn fields_of(data: Option<Bytes>, what: &'static str) -> Result<Reader, DecodeEr
     data.map(Reader::new).ok_or(DecodeError::new(what, LENGTH_AT, FieldFault::Null))
 }
 
-/// Decodes the data of a learner's PING: sessions with their timeouts in milliseconds.
-fn touched_sessions(data: Bytes) -> Result<Vec<(SessionId, i32)>, DecodeError> {
-    let mut reader = Reader::new(data);
-    let mut touched = Vec::with_capacity(reader.remaining() / SESSION_SIZE);
+/// Decodes sessions with their timeouts in milliseconds.
+fn sessions_in(data: Option<Bytes>, what: &'static str) -> Result<Vec<(SessionId, i32)>, DecodeError> {
+    let mut reader = Reader::new(data.unwrap_or_default());
+    let mut sessions = Vec::with_capacity(reader.remaining() / SESSION_SIZE);
     while reader.remaining() > 0 {
-        touched.push((reader.session("PING's session")?, reader.int("PING's timeout")?));
+        sessions.push((reader.session(what)?, reader.int(what)?));
     }
-    Ok(touched)
+    Ok(sessions)
 }
 
 /// Decodes an ACK or a COMMIT. `None` for any other packet. These two have no data, so the message doesn't have to

@@ -61,7 +61,7 @@ use crate::id::{ConnId, Epoch, Lsn, ServerId};
 use crate::input::Input;
 use crate::lineage::Lineage;
 use crate::protocol_event::{PhaseName, ProtocolEvent};
-use crate::time::Now;
+use crate::time::{Instant, Now};
 use crate::wire::notification::Vote;
 use crate::wire::peer::PeerMsg;
 use alloc::format;
@@ -71,6 +71,7 @@ use election::Election;
 use extras::broken_links::first_hand::Doubts;
 use extras::broken_links::patience::Patience;
 use extras::broken_links::unreachable::Unreachable;
+use extras::kept_clients::LAST_REQUESTS_TIME;
 pub use extras::leaderless::NoLeader;
 use extras::lost_data::freshness::Freshness;
 use extras::lost_data::position_reports::PositionReports;
@@ -126,6 +127,9 @@ pub struct Peer {
     /// Set if this server tells the other voters how far it has come.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
     reports: Option<PositionReports>,
+    /// The latest time to stop, once the driver has asked for that.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    stop_by: Option<Instant>,
     /// What the service has not taken yet.
     events: Vec<PeerEvent>,
     /// It has met an error that it can't survive, and ignores all inputs.
@@ -163,6 +167,7 @@ impl Peer {
             waiting: BTreeMap::new(),
             shortages: Shortages::default(),
             reports: None,
+            stop_by: None,
             events: Vec::new(),
             halted: false,
         }
@@ -283,6 +288,10 @@ impl Peer {
                 if let Role::Leading(leader) = &mut self.role {
                     leader.on_history_failed(&mut self.state, conn, why, cx);
                 }
+            }
+
+            Input::Stop => {
+                self.stop_by.get_or_insert(cx.now.mono + LAST_REQUESTS_TIME);
             }
 
             // These are for the service.

@@ -114,7 +114,7 @@ impl Peer {
     pub(super) fn stand_down(&mut self, why: StandDown, cx: &mut StepContext<'_>) {
         cx.fx.report(|| ProtocolEvent::StoodDown { why });
         self.remember_failure(why, cx.now.mono);
-        self.stop_serving(cx);
+        self.stop_serving(why, cx);
 
         let designated = self.designated_leader(why);
         self.role = Role::Looking(Election::waiting(self.pause_before_election(cx.now.mono)));
@@ -164,8 +164,11 @@ impl Peer {
         }
     }
 
-    /// Closes the quorum connections of the role, and tells the service to close those of its clients.
-    fn stop_serving(&mut self, cx: &mut StepContext<'_>) {
+    /// Closes the quorum connections of the role, and tells the service that it has ended.
+    fn stop_serving(&mut self, why: StandDown, cx: &mut StepContext<'_>) {
+        if why == StandDown::LostQuorum {
+            self.announce_lost_quorum(cx);
+        }
         match &self.role {
             Role::Leading(leader) => {
                 for conn in leader.connections() {
@@ -180,7 +183,7 @@ impl Peer {
             Role::Looking(_) => {}
         }
 
-        cx.events.push(PeerEvent::Stopped);
+        cx.events.push(self.end_of_role(why, cx.now.mono));
         self.state.touched.clear();
         self.state.history.hold(None);
     }

@@ -2,7 +2,7 @@
 
 use crate::config::BrokenRule;
 use crate::effect::{Effect, Effects, HaltReason};
-use crate::id::{ConnId, SessionId, Zxid};
+use crate::id::{ConnId, ServerId, SessionId, Zxid};
 use crate::protocol_event::StandDown;
 use crate::time::Now;
 use crate::wire::peer::PeerMsg;
@@ -16,7 +16,7 @@ impl Peer {
     /// up, the leader stands down.
     pub fn next_zxid(&mut self, now: Now, fx: &mut Effects, state_machine: &mut dyn StateMachine) -> Option<Zxid> {
         let Role::Leading(leader) = &self.role else { return None };
-        if self.halted || !leader.may_propose() {
+        if self.halted || !leader.may_propose() || self.drops_requests() {
             return None;
         }
 
@@ -80,6 +80,12 @@ impl Peer {
         {
             fx.push(Effect::Send { conn, msg });
         }
+    }
+
+    /// While leading: the learner at the other end of a connection.
+    pub(crate) fn learner_on(&self, conn: ConnId) -> Option<ServerId> {
+        let Role::Leading(leader) = &self.role else { return None };
+        leader.learner_connections().find(|(other, _)| *other == conn).map(|(_, server)| server)
     }
 
     /// Records that a session was heard from here. The next answer to a ping reports it to the leader.

@@ -66,7 +66,15 @@ impl World {
         let _ = self.command(&Command::Resume { server });
         self.cluster.servers.clear_disk_fault(server);
         self.update_config(server);
+        self.end_stop(server);
         let _ = self.command(&Command::Restart { server });
+    }
+
+    /// Kills a server that is still finishing its requests, so that it can be started again.
+    pub(super) fn end_stop(&mut self, server: ServerId) {
+        if self.processes().of(server).is_some_and(|process| process.is_stopping) {
+            self.cluster.command_if_needed(&Command::Kill { server });
+        }
     }
 
     /// While the ensemble grows by one server (see `servers/member_lists.rs`): kills a server that still has the old

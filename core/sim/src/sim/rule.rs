@@ -57,6 +57,8 @@ rules! {
     WaitingEnds = "waiting-ends", "a leader disconnects learners that its messages no longer reach";
     SpaceIsBounded = "space-is-bounded", "logs in memory, logs on disk and queues stay within their limits";
     ForeignStaysOut = "foreign-stays-out", "the data of another ensemble is neither served nor changed";
+    WriteOnce = "write-once", "a write is carried out at most once, and is answered unless its connection ends";
+    HoldEnds = "hold-ends", "a server without a leader disconnects a client well before its session can expire";
 }
 
 impl Rule {

@@ -247,6 +247,9 @@ pub struct SweepSpec {
     /// lack this field.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub(crate) varied: bool,
+    /// Most seeds have `keepClients`. Links to the lab from versions up to 0.4.0 lack this field.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub(crate) may_keep_clients: bool,
     /// The `group.N` and `weight.N` lines that the seed has drawn.
     #[serde(skip)]
     pub(crate) hierarchy: String,
@@ -301,6 +304,9 @@ pub struct WorldSpec {
     pub power_loss_ppm: u32,
     /// The rules for znodes and quotas.
     pub service: ServiceRules,
+    /// With `keep_clients` in `service`: a server that lacks it, and closes its connections as Apache's server does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub closing_server: Option<ServerId>,
     /// Whether messages and logs go through their byte formats.
     pub fidelity: Fidelity,
     /// Whether [`crate::sim::World::trace`] gets records.
@@ -362,6 +368,7 @@ impl Default for WorldSpec {
             drift_ppm: 0,
             power_loss_ppm: 0,
             service: ServiceRules::default(),
+            closing_server: None,
             fidelity: Fidelity::Bytes,
             trace: true,
             broken: None,
@@ -424,9 +431,15 @@ impl WorldSpec {
         i32::try_from(self.tick_ms).unwrap_or(i32::MAX).saturating_mul(MAX_SESSION_TICKS)
     }
 
+    /// Whether the servers keep their clients through an election. They must, to break a rule of that.
+    fn keeps_clients(&self) -> bool {
+        self.service.keep_clients || matches!(self.broken, Some(BrokenRule::RepeatWrites | BrokenRule::EndlessHold))
+    }
+
     /// The configuration of server `id`.
     pub fn config(&self, id: ServerId) -> Config {
         let tick_ms = i32::try_from(self.tick_ms).unwrap_or(i32::MAX);
+        let keep_clients = self.keeps_clients() && self.closing_server != Some(id);
         Config {
             tick: Duration::from_millis(self.tick_ms.into()),
             init_limit: self.init_limit,
@@ -436,7 +449,7 @@ impl WorldSpec {
             snap_count: self.snap_count,
             commit_log_count: self.commit_log_count,
             max_notification: Duration::from_millis(self.max_notification_ms.into()),
-            service: self.service.clone(),
+            service: ServiceRules { keep_clients, ..self.service.clone() },
             broken: self.broken,
             reconfig: if self.reconfig { Reconfig::Enabled { least: 2 } } else { Reconfig::Disabled },
             access: self.access(),

@@ -28,4 +28,5 @@ pub(super) const FAILURE_MODES: u64 = 100;
 pub(super) const HIERARCHY: u64 = 120;
 pub(super) const DEFAULT_TICK: u64 = 121;
 pub(super) const SLOW_DISKS: u64 = 122;
+pub(super) const KEEP_CLIENTS: u64 = 123;
 pub(super) const SHORTAGES: u64 = 130;

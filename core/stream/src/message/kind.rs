@@ -53,6 +53,8 @@ kinds! {
     CommitAndActivate = "COMMITANDACTIVATE",
     InformAndActivate = "INFORMANDACTIVATE",
     Shortage = "SHORTAGE",
+    Claim = "CLAIM",
+    QuorumLost = "QUORUMLOST",
     Unknown = "UNKNOWN",
 
     // Connections and clients

@@ -159,6 +159,9 @@ impl Message {
             }
             PeerMsg::Sync => Message::reply(Kind::Sync, Subject::Nothing),
             PeerMsg::Shortage(_) => Message::new(Kind::Shortage, Subject::Nothing),
+            PeerMsg::Claim { .. } => Message::new(Kind::Claim, Subject::Nothing),
+            PeerMsg::Claimed { .. } => Message::reply(Kind::Claim, Subject::Nothing),
+            PeerMsg::QuorumLost => Message::new(Kind::QuorumLost, Subject::Nothing),
             PeerMsg::Unknown { .. } => Message::new(Kind::Unknown, Subject::Nothing),
             _ => unreachable!("clippy refuses a variant without an arm"),
         };

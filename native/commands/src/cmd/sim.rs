@@ -138,6 +138,10 @@ enum Broken {
     IgnoreEpoch,
     /// A reconfiguration is committed without a quorum of the new members (needs --reconfig).
     OldQuorumOnly,
+    /// A server that has kept its clients through an election forwards all their unanswered writes again.
+    RepeatWrites,
+    /// A server without a leader keeps its clients for as long as the election takes.
+    EndlessHold,
 }
 
 impl Broken {
@@ -147,6 +151,8 @@ impl Broken {
             Broken::AckBeforeSync => BrokenRule::AckBeforeSync,
             Broken::IgnoreEpoch => BrokenRule::IgnoreEpoch,
             Broken::OldQuorumOnly => BrokenRule::OldQuorumOnly,
+            Broken::RepeatWrites => BrokenRule::RepeatWrites,
+            Broken::EndlessHold => BrokenRule::EndlessHold,
         }
     }
 
@@ -156,6 +162,8 @@ impl Broken {
             Broken::AckBeforeSync => "ack-before-sync",
             Broken::IgnoreEpoch => "ignore-epoch",
             Broken::OldQuorumOnly => "old-quorum-only",
+            Broken::RepeatWrites => "repeat-writes",
+            Broken::EndlessHold => "endless-hold",
         }
     }
 }

@@ -262,6 +262,8 @@ pub struct ClientConns {
     /// Locked while `relieve` runs.
     relieving: Mutex<()>,
     next: AtomicU64,
+    /// Whether the server keeps its clients while it has no leader.
+    is_holding: AtomicBool,
     /// How many of the open connections have sent a four-letter word.
     words: AtomicUsize,
     memory: Arc<Memory>,
@@ -442,6 +444,31 @@ impl ClientConns {
 
         large.sort_unstable_by_key(|conn| Reverse((conn.unread > stall_timeout, conn.bytes)));
         large
+    }
+
+    /// Pauses the connections that have a session, until [`ClientConns::end_hold`].
+    pub fn begin_hold(&self) {
+        self.is_holding.store(true, Relaxed);
+    }
+
+    /// Whether the connections that have a session are paused.
+    pub fn is_holding(&self) -> bool {
+        self.is_holding.load(Relaxed)
+    }
+
+    /// Lets the paused connections go on.
+    pub fn end_hold(&self) {
+        let was_holding = self.is_holding.swap(false, Relaxed);
+        if was_holding {
+            for handle in self.open.lock().values() {
+                handle.wake.notify_one();
+            }
+        }
+    }
+
+    /// Whether any connection has a session.
+    pub fn has_sessions(&self) -> bool {
+        self.open.lock().values().any(|handle| handle.session().is_some())
     }
 
     /// Closes all connections.

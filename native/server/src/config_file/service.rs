@@ -17,6 +17,7 @@ pub fn rules(keys: &mut Keys<'_>, id: ServerId, max_buffer: usize) -> Result<Ser
         local_sessions: local_sessions(keys)?,
         read_only: keys.flag("readonlymode.enabled", false)?,
         max_txn: max_txn(keys, max_buffer)?,
+        keep_clients: keys.flag("keepClients", true)?,
     })
 }
 
@@ -121,7 +122,12 @@ mod tests {
     #[test]
     fn each_key_sets_its_rule() {
         let containers = ContainerRules { never_used: Duration::ZERO, ..ContainerRules::default() };
-        let default = ServiceRules { max_txn: 2 * 0xf_ffff - MARK_SIZE, containers, ..ServiceRules::default() };
+        let default = ServiceRules {
+            max_txn: 2 * 0xf_ffff - MARK_SIZE,
+            containers,
+            keep_clients: true,
+            ..ServiceRules::default()
+        };
         let containers = ContainerRules {
             check_interval: Duration::from_millis(5),
             max_per_minute: 7,
@@ -135,6 +141,7 @@ mod tests {
                 "extendedTypesEnabled=true\nemulate353TTLNodes=true",
                 ServiceRules { owner_kinds: OwnerKinds::Emulate353, ..default.clone() },
             ),
+            ("keepClients=false", ServiceRules { keep_clients: false, ..default.clone() }),
             ("enforceQuota=true", ServiceRules { enforce_quota: true, ..default.clone() }),
             ("readonlymode.enabled=true", ServiceRules { read_only: true, ..default.clone() }),
             ("localSessionsUpgradingEnabled=true", default.clone()),

@@ -139,11 +139,13 @@ impl ZooCfg {
         config.skip_finalize_wait = true;
         config.standalone = self.standalone;
         config.ignore_digests = !self.storage.recovery.check_digests;
+        config.leader_refuses_clients = !self.leader_serves;
         config.service = self.service.clone();
         config.access = self.access.clone();
         if self.standalone {
             // There are no other votes to wait for.
             config.finalize_wait = Duration::ZERO;
+            config.leader_refuses_clients = false;
         }
         config
     }

@@ -194,6 +194,7 @@ impl ServerContext {
     pub fn stop_serving(&self) {
         *self.serving.lock() = None;
         self.conns.close_all(&CloseReason::NotServing);
+        self.conns.end_hold();
     }
 
     /// `standalone`, or the role.

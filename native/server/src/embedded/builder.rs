@@ -15,7 +15,7 @@ const MAX_SERVERS: usize = 15;
 
 /// The settings that every local ensemble begins with. `maxClientCnxns` is 0, since tests connect from one address. The
 /// AdminServer is off, since several servers can't share its default port.
-const DEFAULTS: [(&str, &str); 8] = [
+const DEFAULTS: [(&str, &str); 9] = [
     ("tickTime", "2000"),
     ("initLimit", "10"),
     ("syncLimit", "5"),
@@ -24,6 +24,8 @@ const DEFAULTS: [(&str, &str); 8] = [
     ("4lw.commands.whitelist", "*"),
     ("preAllocSize", "1024"),
     ("clientThreads", "1"),
+    // An application must also work with Apache's servers, which close all connections at each election.
+    ("keepClients", "false"),
 ];
 
 const SECRET_KEY: &str = "sessionSecretFile";

@@ -5,6 +5,8 @@ use super::observers::Observers;
 use super::quotas::QuotaRefusals;
 use super::report::Report;
 use super::summary::{Keyed, Summary};
+use std::collections::BTreeMap;
+use zebu_protocol::protocol_event::NotKept;
 use zebu_protocol::wire::op::OpCode;
 
 /// Declares a group. The name of each reported field is that of its metric, and its comment is the metric's `# HELP`.
@@ -66,6 +68,26 @@ impl Field for QuotaRefusals {
     fn write_to(&self, out: &mut Report, name: &'static str, help: &'static str) {
         for (key, count) in self.iter() {
             out.keyed_counter(name, key, count, help);
+        }
+    }
+}
+
+/// How many clients were not kept through elections, for each reason.
+#[derive(Clone, Debug, Default)]
+pub struct NotKeptCounts(BTreeMap<NotKept, u64>);
+
+impl NotKeptCounts {
+    /// Counts clients.
+    pub fn add(&mut self, why: NotKept, count: usize) {
+        *self.0.entry(why).or_default() += count as u64;
+    }
+}
+
+impl Field for NotKeptCounts {
+    fn write_to(&self, out: &mut Report, name: &'static str, help: &'static str) {
+        // All reasons are there from the start, so that Prometheus sees their first increase.
+        for why in NotKept::ALL {
+            out.keyed_counter(name, why.name(), self.0.get(&why).copied().unwrap_or(0), help);
         }
     }
 }
@@ -336,6 +358,10 @@ group! {
         unavailable_time: Summary = Summary::time(),
         /// Milliseconds from the start of an election until this server is established as the leader.
         leader_unavailable_time: Summary = Summary::time(),
+        /// Clients that have kept their connections through an election.
+        zebu_clients_kept: u64 = 0,
+        /// Clients that were disconnected at an election in spite of `keepClients`. The key is the reason.
+        zebu_clients_not_kept: NotKeptCounts = NotKeptCounts::default(),
         /// Bytes of a write. The key is the first name in its path.
         write_per_namespace: Keyed = Keyed::new(Summary::plain()),
         /// Writes that the leader has refused because of a hard quota. The key is the first name in the quota's path.

@@ -3,6 +3,7 @@
 use crate::context::ServerContext;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use std::sync::atomic::Ordering::Relaxed;
 use zebu_protocol::space::Resource;
 
 /// The route on the AdminServer and on the metrics port.
@@ -14,6 +15,8 @@ pub const COMMAND: &str = "ready";
 /// Why a client that connects now would get no session.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 enum NotReady {
+    #[error("this server is stopping")]
+    Stopping,
     #[error("this server has no leader")]
     NoLeader,
     #[error("this server has stepped aside for a lack of {0}")]
@@ -38,6 +41,9 @@ pub async fn respond(context: &ServerContext) -> Response {
 }
 
 async fn check(context: &ServerContext) -> Result<(), NotReady> {
+    if context.is_stopping.load(Relaxed) {
+        return Err(NotReady::Stopping);
+    }
     if let Some(resource) = context.space.standing().aside {
         return Err(NotReady::SteppedAside(resource));
     }

@@ -121,6 +121,11 @@ impl LatencyTracker {
             Effect::Send { conn, msg } => self.sent(*conn, msg, now, group),
             Effect::Drop { conn, .. } => drop(self.syncing.remove(conn)),
             Effect::Serving(serving) => self.serves(*serving, now, group),
+            Effect::Hold => self.serves(None, now, group),
+            Effect::Report(ProtocolEvent::ClientsKept { count }) => group.zebu_clients_kept += *count as u64,
+            Effect::Report(ProtocolEvent::ClientsNotKept { count, why }) => {
+                group.zebu_clients_not_kept.add(*why, *count)
+            }
             Effect::Halt(HaltReason::Diverged(_)) => group.digest_mismatches_count += 1,
             Effect::Halt(_) => group.unrecoverable_error_count += 1,
             Effect::Report(note) => self.noted(note, now, group),

@@ -69,9 +69,6 @@ const WAIT_FOR_LAB: Duration = Duration::from_secs(1);
 /// names the next leader.
 const LAST_PACKETS_TIME: Duration = Duration::from_millis(20);
 
-/// How long a leader that is stopped waits for the commits of its last proposals.
-const LAST_COMMITS_TIMEOUT: Duration = Duration::from_secs(1);
-
 /// How a server has ended.
 pub struct Ending {
     /// The error with which the core has stopped.
@@ -133,12 +130,11 @@ pub fn run(
         room: RoomLink::default(),
         defragmenter: Defragmenter::new(Instant::now()),
         halted: None,
-        stop_by: None,
         is_killed: false,
     };
 
     owner.carry_out();
-    while owner.halted.is_none() && !owner.is_killed && !owner.may_stop() {
+    while owner.halted.is_none() && !owner.is_killed && !owner.server.may_stop() {
         owner.next_batch();
     }
     if !owner.is_killed {
@@ -187,24 +183,11 @@ struct Owner<'a> {
     room: RoomLink,
     defragmenter: Defragmenter,
     halted: Option<HaltReason>,
-    /// The latest time to stop, once a shutdown was requested.
-    stop_by: Option<time::Instant>,
     /// Whether the server must stop at once, as in a crash.
     is_killed: bool,
 }
 
 impl Owner<'_> {
-    /// Whether a shutdown was requested, and can be carried out.
-    fn may_stop(&self) -> bool {
-        let Some(stop_by) = self.stop_by else { return false };
-
-        // Suppose that a leader stops with proposals that are not committed. The next leader may lack them. This server
-        // would then have to remove them, and set its data aside.
-        let leads = self.server.service().serving().is_some_and(|serving| serving.role == ServerState::Leading);
-        let has_proposals = leads && self.server.peer().state().history.next_uncommitted().is_some();
-        !has_proposals || stop_by <= self.outputs.context.clock.now().mono
-    }
-
     /// See [`Ending::is_tree_complete`].
     fn is_tree_complete(&self) -> bool {
         let peer = self.server.peer();
@@ -238,7 +221,7 @@ impl Owner<'_> {
 
     /// When the thread has work even without a message. `deadline` is that of the core.
     fn wake_time(&self, deadline: Option<time::Instant>) -> Option<Instant> {
-        let next_timer = [deadline, self.readers.deadline(), self.stop_by].into_iter().flatten().min();
+        let next_timer = [deadline, self.readers.deadline()].into_iter().flatten().min();
         let next_timer = next_timer.map(|at| self.outputs.context.clock.std_instant(at));
         let next_write = if self.write_limit.has_next() { Some(Instant::now()) } else { None };
         [next_timer, next_write, self.defragmenter.deadline()].into_iter().flatten().min()
@@ -275,11 +258,6 @@ impl Owner<'_> {
             cut_links.apply(&mut self.messages);
         }
         self.write_limit.apply(&mut self.messages);
-
-        // A leader that stops waits for the commits of its last proposals, so it must not make new ones.
-        if self.stop_by.is_some() {
-            self.messages.retain(|message| !is_client_request(message));
-        }
     }
 
     /// Lets the core act on a new measurement of the free disk and memory, before the core sees the writes of the
@@ -339,9 +317,7 @@ impl Owner<'_> {
                 }
                 OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => self.inspect(inspect),
                 OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
-                OwnerMessage::Request(OwnerRequest::Shutdown) => {
-                    self.stop_by.get_or_insert(now.mono + LAST_COMMITS_TIMEOUT);
-                }
+                OwnerMessage::Request(OwnerRequest::Shutdown) => self.step(now, Input::Stop),
                 OwnerMessage::Request(OwnerRequest::Kill) => self.is_killed = true,
             }
         }
@@ -470,11 +446,6 @@ impl Owner<'_> {
         outputs.context.conns.wake_queued();
         outputs.storage.store(records);
     }
-}
-
-/// Whether the message is the request of a client, from this server or forwarded by a learner.
-fn is_client_request(message: &OwnerMessage<OwnerRequest>) -> bool {
-    matches!(message, OwnerMessage::Input(Input::Submit { .. } | Input::Packet { msg: PeerMsg::Request(_), .. }))
 }
 
 /// The body of a client's write, from this server or forwarded.

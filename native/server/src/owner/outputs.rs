@@ -21,7 +21,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 use tracing::{debug, info, trace, warn};
 use zebu_protocol::config::{LocalSessions, Membership};
-use zebu_protocol::effect::{CloseReason, Effect, Effects, HaltReason, Record, Serving, ToClient};
+use zebu_protocol::effect::{Effect, Effects, HaltReason, Record, Serving, ToClient};
 use zebu_protocol::id::{ConnId, ServerId, SessionId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::protocol_event::ProtocolEvent;
@@ -122,6 +122,13 @@ impl Outputs {
         }
     }
 
+    /// The server has lost its leader, but keeps its clients.
+    fn hold_clients(&self) {
+        *self.context.serving.lock() = None;
+        *self.context.metrics.leading.lock() = None;
+        self.context.conns.begin_hold();
+    }
+
     fn set_serving(&self, serving: Option<Serving>) {
         let context = &self.context;
         *context.serving.lock() = serving;
@@ -130,9 +137,10 @@ impl Outputs {
 
         let Some(serving) = serving else {
             info!("not serving clients; closing their connections");
-            context.conns.close_all(&CloseReason::NotServing);
+            context.stop_serving();
             return;
         };
+        context.conns.end_hold();
 
         if self.election.is_none() {
             info!("serving clients as a standalone server");
@@ -215,6 +223,7 @@ pub(super) fn carry_out(
             }
             Effect::Compact { .. } => snapshots.set_due(),
             Effect::Serving(serving) => out.set_serving(serving),
+            Effect::Hold => out.hold_clients(),
             Effect::Halt(reason) => {
                 records.clear();
                 return Some(reason);
@@ -290,6 +299,9 @@ fn log_note(note: &ProtocolEvent, mask: &TraceMask) {
         | ProtocolEvent::ConfigProposed { .. }
         | ProtocolEvent::ConfigActivated { .. }
         | ProtocolEvent::LeadershipTransferred { .. }
+        | ProtocolEvent::ClientsHeld { .. }
+        | ProtocolEvent::ClientsKept { .. }
+        | ProtocolEvent::ClientsNotKept { .. }
         | ProtocolEvent::SessionExpired { .. } => info!("{note}"),
         ProtocolEvent::QuotaExceeded { .. } | ProtocolEvent::ConfigRejected { .. } => warn!("{note}"),
         ProtocolEvent::DigestMismatchExplained { .. } => WRONG_DIGESTS.log(note),

@@ -46,7 +46,7 @@ use crate::tls::PortTls;
 use listeners::{choose_client_ports, open_client_ports, open_peer_ports};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{io, thread};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
@@ -61,8 +61,10 @@ use zebu_protocol::zab::Peer;
 /// How long a server that stops waits until its journal of incidents is stored.
 const LAST_JOURNAL_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long the connections of a server that stops get to send their last responses.
-const LAST_RESPONSES_TIME: Duration = Duration::from_millis(50);
+/// How long the clients of a server that stops get to read their last responses, and how often it looks whether they
+/// have.
+const LAST_RESPONSES_TIMEOUT: Duration = Duration::from_millis(500);
+const LAST_RESPONSES_POLL: Duration = Duration::from_millis(50);
 
 /// How long a server that stops waits for the threads of each runtime.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(200);
@@ -209,7 +211,7 @@ impl Prepared {
         // If this server has led, the next election waits for it until its election port is closed.
         self.peers.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
         if context.is_stopping.load(Relaxed) {
-            thread::sleep(LAST_RESPONSES_TIME);
+            await_last_responses(&context);
         }
 
         let journal =
@@ -444,6 +446,16 @@ async fn wait_for_end(
     };
     let panicked = || HaltReason::Invariant("internal error: thread zebu-owner panicked, see above".into());
     ended.unwrap_or_else(|_| Err(ServeError::Halted(panicked())))
+}
+
+/// Waits until the clients have closed their connections, so that the end of the process discards no response.
+fn await_last_responses(context: &ServerContext) {
+    let began = Instant::now();
+    // Connections without a session, such as those of commands, only get this first pause.
+    thread::sleep(LAST_RESPONSES_POLL);
+    while context.conns.has_sessions() && began.elapsed() < LAST_RESPONSES_TIMEOUT {
+        thread::sleep(LAST_RESPONSES_POLL);
+    }
 }
 
 /// A runtime with `workers` threads of this name.

@@ -20,7 +20,7 @@ use std::thread;
 use std::time::Instant;
 use tracing::debug;
 use zebu_protocol::disk::names::Compression;
-use zebu_protocol::effect::ToClient;
+use zebu_protocol::effect::{CloseReason, ToClient};
 use zebu_protocol::id::{ClientConnId, Zxid};
 use zebu_protocol::processor::ReadState;
 use zebu_protocol::processor::read::{Found, Requester, changes_watches};
@@ -117,6 +117,11 @@ impl SharedTree {
 
 impl ReadStore for SharedTree {
     fn load_received(&mut self, zxid: Zxid, body: &[u8]) -> Option<Result<Tree, Box<dyn std::error::Error>>> {
+        // The server can't keep its clients through a snapshot. They must not read the tree while it is replaced.
+        if self.links.is_holding() {
+            self.links.close_all(&CloseReason::NotServing);
+        }
+
         let (path, compression) = received::file_of(body)?;
         Some(self.load(path, compression, zxid).map_err(Into::into))
     }

@@ -278,6 +278,12 @@ impl Observer {
             {
                 return;
             }
+            // The journal has these. The readers of Zebu 0.4.0 could not decode them.
+            ProtocolEvent::ClientsHeld { .. }
+            | ProtocolEvent::ClientsKept { .. }
+            | ProtocolEvent::ClientsNotKept { .. } => {
+                return;
+            }
             ProtocolEvent::Acked { .. }
             | ProtocolEvent::SessionOpened { .. }
             | ProtocolEvent::SessionExpired { .. }

@@ -126,6 +126,8 @@ pub enum Action {
         protocol: Protocol,
         /// Its members may change.
         reconfig: bool,
+        /// Its servers keep their clients through a short election.
+        keep_clients: bool,
     },
     /// The same again from its beginning.
     Reset,

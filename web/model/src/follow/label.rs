@@ -23,6 +23,8 @@ impl Wording<'_> {
             Kind::Revalidate => Key::FollowLabelAskSession,
             Kind::Sync => Key::FollowLabelSynced,
             Kind::Shortage => Key::FollowLabelShortage,
+            Kind::Claim => Key::FollowLabelClaim,
+            Kind::QuorumLost => Key::FollowLabelQuorumLost,
             Kind::Unknown | Kind::Frame | Kind::Unreadable => Key::FollowLabelUnknown,
 
             Kind::Vote if message.subject == Subject::Inquiry => Key::FollowLabelAskVote,

@@ -2,11 +2,13 @@
 
 use zebu_core::config::BrokenRule;
 
-pub const RULES: [(&str, BrokenRule); 4] = [
+pub const RULES: [(&str, BrokenRule); 6] = [
     ("quorum", BrokenRule::CommitWithoutQuorum),
     ("sync", BrokenRule::AckBeforeSync),
     ("epoch", BrokenRule::IgnoreEpoch),
     ("members", BrokenRule::OldQuorumOnly),
+    ("repeat", BrokenRule::RepeatWrites),
+    ("hold", BrokenRule::EndlessHold),
 ];
 
 /// The seed of what was typed: a number is itself, any other text stands for a number made of it.
@@ -29,8 +31,10 @@ mod tests {
             BrokenRule::AckBeforeSync => 1,
             BrokenRule::IgnoreEpoch => 2,
             BrokenRule::OldQuorumOnly => 3,
+            BrokenRule::RepeatWrites => 4,
+            BrokenRule::EndlessHold => 5,
         };
-        assert_eq!(RULES.map(|(_, rule)| place(rule)), [0, 1, 2, 3]);
+        assert_eq!(RULES.map(|(_, rule)| place(rule)), [0, 1, 2, 3, 4, 5]);
     }
 
     #[test]

@@ -117,7 +117,8 @@ fn note_importance(note: &ProtocolEvent, at: ServerId) -> Importance {
         | ProtocolEvent::QuotaExceeded { .. }
         | ProtocolEvent::DigestMismatchExplained { .. } => Importance::Step,
         ProtocolEvent::ConfigProposed { .. } | ProtocolEvent::ConfigActivated { .. } => Importance::Turn,
-        ProtocolEvent::ConfigRejected { .. } => Importance::Step,
+        ProtocolEvent::ConfigRejected { .. } | ProtocolEvent::ClientsHeld { .. } => Importance::Step,
+        ProtocolEvent::ClientsKept { .. } | ProtocolEvent::ClientsNotKept { .. } => Importance::Turn,
         ProtocolEvent::LeadershipTransferred { .. } => Importance::Highlight,
         ProtocolEvent::SessionOpened { .. } | ProtocolEvent::SessionClosed { .. } => Importance::Small,
     }

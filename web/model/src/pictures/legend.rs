@@ -95,6 +95,8 @@ pub fn explanation(kind: MessageKind) -> Key {
         MessageKind::Sync => Key::LegendMessageSYNC,
         MessageKind::Revalidate => Key::LegendMessageREVALIDATE,
         MessageKind::Shortage => Key::LegendMessageSHORTAGE,
+        MessageKind::Claim => Key::LegendMessageCLAIM,
+        MessageKind::QuorumLost => Key::LegendMessageQUORUMLOST,
         MessageKind::Connect => Key::LegendMessageCONNECT,
         MessageKind::WatchEvent => Key::LegendMessageEVENT,
         _ => Key::LegendMessageOther,

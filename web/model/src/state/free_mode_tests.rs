@@ -19,7 +19,16 @@ const A: ClientId = ClientId(0);
 const B: ClientId = ClientId(1);
 
 fn setup(servers: u32, observers: u32, seed: u64) -> Action {
-    Action::Setup { servers, observers, seed, broken: None, bug: None, protocol: Protocol::ZooKeeper, reconfig: false }
+    Action::Setup {
+        servers,
+        observers,
+        seed,
+        broken: None,
+        bug: None,
+        protocol: Protocol::ZooKeeper,
+        reconfig: false,
+        keep_clients: false,
+    }
 }
 
 fn is_prepared(state: &State) -> bool {
@@ -261,6 +270,7 @@ fn a_new_ensemble_has_violated_no_invariant_even_with_a_broken_rule() {
             bug: None,
             protocol,
             reconfig: true,
+            keep_clients: false,
         });
         assert_eq!(state.timeline().world().violated(), None, "{rule:?}");
     }
@@ -315,5 +325,16 @@ fn a_value_that_no_log_has_yet_is_not_offered_to_the_next_client() {
             state.act(Action::Ask { client, via: None, line: format!("set {path} {value}") });
             state.look();
         }
+    }
+}
+
+#[test]
+fn the_switch_for_kept_clients_reaches_the_servers() {
+    for keep_clients in [false, true] {
+        let (broken, bug, protocol) = (None, None, Protocol::ZooKeeper);
+        let setup =
+            Action::Setup { servers: 3, observers: 0, seed: 1, broken, bug, protocol, reconfig: false, keep_clients };
+        let state = State::after(setup);
+        assert_eq!(state.playback.setup.spec().config(ServerId(1)).service.keep_clients, keep_clients);
     }
 }

@@ -60,8 +60,16 @@ fn every_page_of_a_path_survives_a_reload() {
 #[test]
 fn setups_commands_and_files_survive_a_reload() {
     let protocol = Protocol::ZooKeeper;
-    let setup =
-        |reconfig| Action::Setup { servers: 7, observers: 1, seed: 9, broken: None, bug: None, protocol, reconfig };
+    let setup = |reconfig| Action::Setup {
+        servers: 7,
+        observers: 1,
+        seed: 9,
+        broken: None,
+        bug: None,
+        protocol,
+        reconfig,
+        keep_clients: reconfig,
+    };
     let file = include_str!("../../../../static/scenarios/leader-crash.json").replace("The leader", "My leader");
 
     let mut state = State::at("");

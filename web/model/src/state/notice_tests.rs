@@ -204,7 +204,16 @@ fn a_notice_about_members_ends_when_they_change() {
 
 fn setup(servers: u32) -> Action {
     let protocol = Protocol::ZooKeeper;
-    Action::Setup { servers, observers: 0, seed: 22, broken: None, bug: None, protocol, reconfig: true }
+    Action::Setup {
+        servers,
+        observers: 0,
+        seed: 22,
+        broken: None,
+        bug: None,
+        protocol,
+        reconfig: true,
+        keep_clients: false,
+    }
 }
 
 #[test]

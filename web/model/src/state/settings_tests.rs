@@ -17,7 +17,16 @@ fn new_runs_have_the_settings_of_a_real_server() {
     }
 
     let protocol = Protocol::ZooKeeper;
-    let setup = Action::Setup { servers: 3, observers: 0, seed: 4, broken: None, bug: None, protocol, reconfig: false };
+    let setup = Action::Setup {
+        servers: 3,
+        observers: 0,
+        seed: 4,
+        broken: None,
+        bug: None,
+        protocol,
+        reconfig: false,
+        keep_clients: false,
+    };
     for action in [setup, Action::Leave] {
         let mut state = State::at("#/?seed=7");
         state.reduce(action);

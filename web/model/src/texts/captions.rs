@@ -5,7 +5,7 @@ use crate::texts::next_event::place;
 use crate::texts::{Caption, Key, Lang, Texts, capital, faults, members, paths, protocols, recipes, responses};
 use zebu_core::error::ZkError;
 use zebu_core::id::{ServerId, SessionId};
-use zebu_core::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
+use zebu_core::protocol_event::{NotKept, PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
 use zebu_core::sim::command::{self, ClientId, Command, DiskDamage};
 use zebu_core::sim::trace::StreamNotice;
 use zebu_core::sim::trace::{SessionChange, TraceEvent};
@@ -272,6 +272,20 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
     Some(Caption { text, why })
 }
 
+/// Why a server has not kept a client through an election.
+pub fn not_kept_key(why: NotKept) -> Key {
+    match why {
+        NotKept::NoQuorum => Key::NotKeptNoQuorum,
+        NotKept::OwnFault => Key::NotKeptOwnFault,
+        NotKept::TooLong => Key::NotKeptTooLong,
+        NotKept::UnsupportedLeader => Key::NotKeptUnsupportedLeader,
+        NotKept::OtherEpoch => Key::NotKeptOtherEpoch,
+        NotKept::Snapshot => Key::NotKeptSnapshot,
+        NotKept::SessionGone => Key::NotKeptSessionGone,
+        NotKept::LeaderDoesNotServe => Key::NotKeptLeaderDoesNotServe,
+    }
+}
+
 /// The key of a broken rule's name.
 pub fn rule_key(rule: zebu_core::config::BrokenRule) -> Key {
     use zebu_core::config::BrokenRule;
@@ -280,6 +294,8 @@ pub fn rule_key(rule: zebu_core::config::BrokenRule) -> Key {
         BrokenRule::AckBeforeSync => Key::SetupRuleAckBeforeSync,
         BrokenRule::IgnoreEpoch => Key::SetupRuleIgnoreEpoch,
         BrokenRule::OldQuorumOnly => Key::SetupRuleOldQuorumOnly,
+        BrokenRule::RepeatWrites => Key::SetupRuleRepeatWrites,
+        BrokenRule::EndlessHold => Key::SetupRuleEndlessHold,
     }
 }
 
@@ -432,6 +448,15 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
         }
         ProtocolEvent::DigestMismatchExplained { zxid } => {
             (t.fill(Key::EventWrongDigest, &[("zxid", zxid)]), t.t(Key::EventWrongDigestWhy))
+        }
+        ProtocolEvent::ClientsHeld { count } => {
+            (t.fill(Key::EventClientsHeld, &[("s", &s), ("n", count)]), t.t(Key::EventClientsHeldWhy))
+        }
+        ProtocolEvent::ClientsKept { count } => {
+            (t.fill(Key::EventClientsKept, &[("s", &s), ("n", count)]), t.t(Key::EventClientsKeptWhy))
+        }
+        ProtocolEvent::ClientsNotKept { count, why } => {
+            (t.fill(Key::EventClientsNotKept, &[("s", &s), ("n", count)]), t.t(not_kept_key(*why)))
         }
         ProtocolEvent::ConfigRejected { from, version } => (
             t.fill(Key::EventConfigRejected, &[("from", from), ("version", version)]),

@@ -60,6 +60,8 @@ fn rule_key(rule: Rule) -> Key {
         Rule::WaitingEnds => Key::CheckWaitingEnds,
         Rule::SpaceIsBounded => Key::CheckSpaceIsBounded,
         Rule::ForeignStaysOut => Key::CheckForeignStaysOut,
+        Rule::WriteOnce => Key::CheckWriteOnce,
+        Rule::HoldEnds => Key::CheckHoldEnds,
     }
 }
 

@@ -43,6 +43,8 @@ fn timer_key(timer: Deadline) -> Key {
         Deadline::Containers => Key::NextContainers,
         Deadline::QuotaCount => Key::NextQuotaCount,
         Deadline::ReadOnly => Key::NextReadOnly,
+        Deadline::Hold => Key::NextHold,
+        Deadline::Stop => Key::NextStop,
     }
 }
 
@@ -82,5 +84,7 @@ pub fn deadline_key(deadline: Deadline) -> Key {
         Deadline::Containers => Key::DeadlineContainers,
         Deadline::QuotaCount => Key::DeadlineQuotaCount,
         Deadline::ReadOnly => Key::DeadlineReadOnly,
+        Deadline::Hold => Key::DeadlineHold,
+        Deadline::Stop => Key::DeadlineStop,
     }
 }

@@ -3,6 +3,7 @@
 
 mod digests;
 mod guarantees;
+mod holds;
 mod hung_disks;
 mod liveness;
 mod multis;
@@ -17,6 +18,7 @@ use crate::effect::{HaltReason, Record, ToClient};
 use crate::error::ZkError;
 use crate::id::{ClientConnId, ConnId, Lsn, ServerId, SessionId};
 use crate::input::Submission;
+use crate::protocol_event::{NotKept, ProtocolEvent};
 use crate::wire::client::{ConnectRequest, ConnectResponse, Outcome, Request, Response};
 use crate::wire::notification::ServerState;
 use crate::wire::op::OpCode;
@@ -44,6 +46,8 @@ struct Net {
     /// Servers whose answers to pings are delayed.
     late: BTreeSet<ServerId>,
     said: Vec<(ServerId, ClientConnId, ToClient)>,
+    /// The servers that have disconnected clients at an election, with their reasons.
+    not_kept: Vec<(i64, NotKept)>,
     ensemble: Ensemble,
     rules: ServiceRules,
 }
@@ -70,6 +74,7 @@ impl Net {
             ahead: BTreeMap::new(),
             late: BTreeSet::new(),
             said: Vec::new(),
+            not_kept: Vec::new(),
             ensemble: Ensemble::new(members.collect()),
             rules,
         };
@@ -166,7 +171,8 @@ impl Net {
                 Effect::ToClient { conn, msg } => self.said.push((at, conn, msg)),
                 Effect::SendHistory { .. } => panic!("server {at} was not offered this"),
                 Effect::Halt(reason) => panic!("server {at} halts: {reason}"),
-                Effect::Serving(_) | Effect::Report(_) => {}
+                Effect::Report(ProtocolEvent::ClientsNotKept { why, .. }) => self.not_kept.push((at.0, why)),
+                Effect::Serving(_) | Effect::Hold | Effect::Report(_) => {}
             }
         }
     }

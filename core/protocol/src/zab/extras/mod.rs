@@ -9,7 +9,8 @@
 //! | There is always room for a transaction. | Disk and memory fill up. | `short_servers.rs` |
 //!
 //! `peers.rs` records what the other servers say about themselves, which most of these rules need. `leaderless.rs` tells
-//! an operator why there is no leader. `whole_log.rs` is for read-only mode, and `resume.rs` for the simulator.
+//! an operator why there is no leader. `kept_clients.rs` lets clients live through an election. `whole_log.rs` is for
+//! read-only mode, and `resume.rs` for the simulator.
 //!
 //! # How the phases call them
 //!
@@ -19,7 +20,7 @@
 //! | The main calls | Result |
 //! |---|---|
 //! | `has_vote`, `has_complete_history`, `may_elect`, `may_follow`, `covers_shorter_lists`, `excludes_other_leaders`, `commits_without_short_voters` | True |
-//! | `runs_apache`, `is_mixed`, `is_foreign`, `refuses_learner`, `is_unlisted`, `still_observes`, `has_left_alone`, `has_skipped_alone`, `is_open_change`, `removes_follower`, `is_rolled_back` | False |
+//! | `runs_apache`, `is_mixed`, `is_foreign`, `refuses_learner`, `is_unlisted`, `still_observes`, `has_left_alone`, `has_skipped_alone`, `is_open_change`, `removes_follower`, `is_rolled_back`, `drops_requests` | False |
 //! | `first_hand_vote`, `change_in`, `refused_in`, `protected_after`, `voter_with_commits_after`, `lacks_room_…`, `unconfirmed` | Nothing |
 //! | `opening_vote`, `claimed_epoch`, `claimed_last`, `designated_leader`, `without_rolled_back` | The own vote, `current`, the end of the log, this leader, all supporters |
 //! | `record_…`, `learn_…`, `note_…`, `…_lineage`, `compare_lineages`, `mark_intact`, `check_recovery`, `report_position`, `…_report` | They keep notes for the extras. |
@@ -80,6 +81,7 @@
 
 pub(super) mod broken_links;
 mod foreign_data;
+pub(super) mod kept_clients;
 pub(super) mod leaderless;
 pub(super) mod lost_data;
 mod members;

@@ -15,6 +15,7 @@ use crate::protocol_event::{PhaseName, StandDown};
 use crate::space::{DataSize, Resource, Room, Shortage};
 use crate::time::Instant;
 use crate::wire::peer::PeerMsg;
+use crate::zab::extras::kept_clients::LAST_REQUESTS_TIME;
 use crate::zab::state::contact::Contact;
 use crate::zab::{Peer, PeerState, Role, StepContext};
 use alloc::vec::Vec;
@@ -51,6 +52,9 @@ pub(in crate::zab) struct Shortages {
     /// Whether it was already full when its present role began.
     began_full: bool,
     handed_over_at: Option<Instant>,
+    /// This leader lacks the resource, and will step aside when its proposals are committed, or at this time.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(in crate::zab) handover: Option<(Resource, Instant)>,
     left_with_full_memory_at: Option<Instant>,
     /// What it has stepped aside for, until it serves again.
     pub(in crate::zab) aside: Option<Resource>,
@@ -165,6 +169,7 @@ impl Peer {
 
     /// Brings the refusal up to date, tells the others, and hands over if that is due. To be called after each input.
     pub(in crate::zab) fn review_shortages(&mut self, cx: &mut StepContext<'_>) {
+        self.continue_handover(cx);
         let own = self.own_shortage();
         let Shortages { received, sent, refusal, outvoted, .. } = &self.shortages;
         let is_known = !received.is_empty() || !sent.is_empty() || refusal.is_some() || outvoted.is_some();
@@ -196,10 +201,27 @@ impl Peer {
         }
         self.review_short_voters(&open, cx);
         if let Some(own) = own
+            && self.shortages.handover.is_none()
             && self.is_handover_due(cx.now.mono)
         {
             self.shortages.handed_over_at = Some(cx.now.mono);
-            self.step_aside(own.resource, cx);
+            let wait = if self.state.config.service.keep_clients { LAST_REQUESTS_TIME } else { Duration::ZERO };
+            self.shortages.handover = Some((own.resource, cx.now.mono + wait));
+            self.continue_handover(cx);
+        }
+    }
+
+    /// Steps aside when no proposal is left undecided. It does so even if there is room again, since it has dropped
+    /// requests meanwhile.
+    fn continue_handover(&mut self, cx: &mut StepContext<'_>) {
+        let Some((resource, latest)) = self.shortages.handover else { return };
+        if self.sync_point().is_some() && cx.now.mono < latest {
+            return;
+        }
+
+        self.shortages.handover = None;
+        if matches!(self.role, Role::Leading(_)) {
+            self.step_aside(resource, cx);
         }
     }
 

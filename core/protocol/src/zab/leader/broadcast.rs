@@ -196,7 +196,7 @@ impl Leader {
         if let Some(next_leader) = designated
             && next_leader != state.config.id
         {
-            self.transfer_leadership(next_leader, cx);
+            self.transfer_leadership(state, next_leader, cx);
         }
     }
 
@@ -223,9 +223,10 @@ impl Leader {
     }
 
     /// Stops leading, but keeps the connections until the learners know the next leader and clients have their answers.
-    pub(super) fn transfer_leadership(&mut self, to: ServerId, cx: &mut StepContext<'_>) {
+    pub(super) fn transfer_leadership(&mut self, state: &PeerState, to: ServerId, cx: &mut StepContext<'_>) {
         cx.fx.report(|| ProtocolEvent::LeadershipTransferred { to });
         self.designated_leader = Some(to);
+        self.followed_before_transfer = self.followed_at(state, cx.now.mono);
     }
 }
 

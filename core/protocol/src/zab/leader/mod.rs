@@ -72,6 +72,9 @@ pub struct Leader {
     /// A reconfiguration that is not on this leader's disk yet. No learner hears of it or of later proposals.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
     first_unsent: Option<Zxid>,
+    /// What `followed_at` was when the next leader was named. The learners leave as soon as they hear of that.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    followed_before_transfer: Option<Instant>,
 }
 
 /// What the leader waits for. The first three steps are the discovery.
@@ -104,6 +107,7 @@ impl Leader {
             designated_leader: None,
             storing_members: None,
             first_unsent: None,
+            followed_before_transfer: None,
         }
     }
 
@@ -291,6 +295,10 @@ impl Leader {
             }
             (LearnerProgress::Serving, PeerMsg::Revalidate { session, timeout_ms }) => {
                 cx.events.push(PeerEvent::Revalidate { conn, session, timeout_ms });
+                Ok(())
+            }
+            (LearnerProgress::Serving, PeerMsg::Claim { sessions }) => {
+                cx.events.push(PeerEvent::Claim { conn, sessions });
                 Ok(())
             }
             (step, msg) => step.on_stray_packet(msg.name()),

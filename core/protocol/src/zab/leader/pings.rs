@@ -137,6 +137,17 @@ impl Pings {
 }
 
 impl Leader {
+    /// The latest time at which a quorum is known to have followed this leader. `None` if none is connected.
+    pub(in crate::zab) fn followed_at(&self, state: &PeerState, now: Instant) -> Option<Instant> {
+        let learners = || self.pings.learners.values();
+        let was_followed = |at: &Instant| {
+            let later = learners().filter(|learner| learner.reported_upto >= *at);
+            state.members.has_quorum(&later.map(|learner| learner.server).chain([state.config.id]).collect())
+        };
+        let followed = learners().map(|learner| learner.reported_upto).chain([now]).filter(was_followed).max();
+        followed.max(self.followed_before_transfer)
+    }
+
     /// Sends the regular pings. Learners that are still joining get them too, as a sign of life.
     pub(super) fn ping_all(&mut self, cx: &mut StepContext<'_>) {
         self.pings.ask_all(cx.now.mono);

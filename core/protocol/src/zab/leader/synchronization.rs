@@ -290,7 +290,7 @@ impl Leader {
         // The history may have ended with a reconfiguration that removes this server.
         let next_leader = state.designated_leader(quorum, []);
         if next_leader != state.config.id {
-            self.transfer_leadership(next_leader, cx);
+            self.transfer_leadership(state, next_leader, cx);
         }
 
         // Followers can be a quorum before this disk has the epoch. Apache's servers have then not had the history yet.

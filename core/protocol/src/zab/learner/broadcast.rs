@@ -36,6 +36,10 @@ impl Learner {
                 cx.events.push(PeerEvent::Revalidated { session, valid });
                 Ok(())
             }
+            PeerMsg::Claimed { refused } => {
+                cx.events.push(PeerEvent::Claimed { refused });
+                Ok(())
+            }
             PeerMsg::Sync => {
                 cx.events.push(PeerEvent::Synced);
                 Ok(())

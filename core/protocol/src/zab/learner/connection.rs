@@ -113,6 +113,11 @@ impl Learner {
         }
     }
 
+    /// When the last packet of its leader came to this learner, which serves. `None` if the leader has no quorum.
+    pub(in crate::zab) fn leader_heard_at(&self, state: &PeerState) -> Option<Instant> {
+        if self.has_leader_lost_quorum { None } else { Some(self.deadline - state.config.sync_time()) }
+    }
+
     /// More of the leader's history has arrived. A long history may take as long as it needs.
     pub(in crate::zab) fn on_progress(&mut self, state: &PeerState, conn: ConnId, cx: &StepContext<'_>) {
         if self.connection() == Some(conn)

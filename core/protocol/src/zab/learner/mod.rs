@@ -69,6 +69,9 @@ pub struct Learner {
     /// The leader is not asked whether it leads before this attempt.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     ask_from: u32,
+    /// The leader has said that it stands down for lack of a quorum.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "core::ops::Not::not"))]
+    has_leader_lost_quorum: bool,
 }
 
 /// What the learner waits for, in the order of the steps. `Receiving` is the first one of the synchronisation.
@@ -140,6 +143,7 @@ impl Learner {
             next: None,
             is_designated: false,
             ask_from: 0,
+            has_leader_lost_quorum: false,
         }
     }
 
@@ -279,6 +283,10 @@ impl Learner {
         match (&self.step, msg) {
             // A later version may know more packets.
             (_, PeerMsg::Unknown { .. }) => return Ok(()),
+            (_, PeerMsg::QuorumLost) => {
+                self.has_leader_lost_quorum = true;
+                return Ok(());
+            }
             (_, PeerMsg::Ping { zxid }) => self.on_ping(state, conn, zxid, cx),
 
             (LearnerStep::AwaitEpoch { .. }, PeerMsg::LeaderInfo { epoch, .. }) => {

@@ -32,6 +32,9 @@ pub(in crate::zab) struct Contact {
     /// It only sends this notification because its position has moved.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "core::ops::Not::not"))]
     pub(in crate::zab) is_report: bool,
+    /// As a leader, it lets its learners keep their clients through an election.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "core::ops::Not::not"))]
+    pub(in crate::zab) takes_claims: bool,
 }
 
 impl Contact {
@@ -58,6 +61,9 @@ impl Contact {
         if self.is_report {
             line.push_str(" report=1");
         }
+        if self.takes_claims {
+            line.push_str(" claims=1");
+        }
         line + "\n" + config
     }
 
@@ -75,6 +81,7 @@ impl Contact {
                 "busy" => contact.is_busy = value == "1",
                 "lost" => contact.is_lost = value == "1",
                 "short" => contact.is_short = value == "1",
+                "claims" => contact.takes_claims = value == "1",
                 "report" => contact.is_report = value == "1",
                 // A size that can't be read counts as 0, which keeps nobody out.
                 "bytes" => contact.data.get_or_insert_default().bytes = value.parse().unwrap_or(0),

@@ -11,7 +11,7 @@ use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{DropReason, Effect, Effects, Record};
 use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
 use crate::lineage::Lineage;
-use crate::protocol_event::{ProtocolEvent, StandDown};
+use crate::protocol_event::{NotKept, ProtocolEvent, StandDown};
 use crate::time::{Instant, Now};
 use crate::wire::notification::Vote;
 use crate::wire::peer::{Forwarded, PeerMsg};
@@ -45,6 +45,13 @@ pub enum PeerEvent {
     Touched { conn: ConnId, sessions: Vec<(SessionId, i32)> },
     /// The connection to a learner ended, so its sessions have no server now.
     LearnerGone { conn: ConnId },
+    /// With `keepClients`, an established role ends with this in place of `Stopped`. It has the last time at which this
+    /// server knew of a working leader, or else the reason why clients must not wait for the next one.
+    LeaderLost(Result<Instant, NotKept>),
+    /// A learner has kept the clients of these sessions through the election. Each comes with its timeout.
+    Claim { conn: ConnId, sessions: Vec<(SessionId, i32)> },
+    /// The leader's answer to the oldest `Claim` of this server.
+    Claimed { refused: Vec<(SessionId, i32)> },
 }
 
 /// The largest plausible distance between two epochs that servers know. Each election needs one epoch, and no server

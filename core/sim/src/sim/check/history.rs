@@ -464,7 +464,11 @@ impl History {
 
         let previous_request = self.asked.insert(session, cxid);
         match previous_request {
-            Some(before) if before >= cxid => {
+            Some(before) if before == cxid => {
+                let why = format!("{}: request {cxid} of session {session} is carried out again", txn.header.zxid);
+                mismatch(Rule::WriteOnce, why)
+            }
+            Some(before) if before > cxid => {
                 let why = format!(
                     "{}: request {cxid} of session {session} comes after its request {before}",
                     txn.header.zxid

@@ -23,6 +23,7 @@ use crate::sim::queue::Due;
 use crate::sim::view::Place;
 use crate::sim::view::TranscriptEntry;
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 #[derive(Clone, Default)]
@@ -83,6 +84,12 @@ impl Clients {
     /// The number of a client's pending requests.
     pub fn open_requests(&self, client: ClientId) -> usize {
         self.actors.get(&client).map_or(0, |actor| actor.pending_requests.len() + actor.waiting.len())
+    }
+
+    /// The xids of the requests that working clients have sent, and still wait for.
+    pub fn unanswered_requests(&self) -> Vec<(ClientId, i32)> {
+        let working = self.actors.values().filter(|actor| !actor.dead && !actor.paused && !actor.cut);
+        working.flat_map(|actor| actor.client.pending().map(|(xid, _)| (actor.id, xid))).collect()
     }
 
     /// Whether a client's last request succeeded; `None` while it is pending, or if there was none.

@@ -21,6 +21,17 @@ impl Cluster {
         }
     }
 
+    /// Asks a server to stop, as SIGTERM does. Returns false if it doesn't run.
+    pub fn stop_server(&mut self, server: ServerId) -> bool {
+        if self.servers.processes.running_server(server).is_none() {
+            return false;
+        }
+        if let Some(mut driver) = self.server(server) {
+            driver.begin_to_stop();
+        }
+        true
+    }
+
     /// Carries out a command that needs no [`FollowUp`].
     pub(super) fn plain_command(&mut self, command: &Command) -> Result<(), CommandError> {
         let follow_up = self.begin_command(command)?;

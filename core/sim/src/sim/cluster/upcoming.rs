@@ -145,6 +145,8 @@ pub(in crate::sim) fn timer_text(process: &Process) -> EventText {
         Some(Deadline::QuotaCount) => quiet(format!("server {id} counts the znodes of a quota")),
         Some(Deadline::Containers) => quiet(format!("server {id} checks for empty containers")),
         Some(Deadline::ReadOnly) => notable(format!("server {id} begins to serve reads without a leader")),
+        Some(Deadline::Hold) => quiet(format!("server {id} checks how long its clients have waited for a leader")),
+        Some(Deadline::Stop) => notable(format!("server {id} stops, although requests are in progress")),
         None => quiet(format!("a timer of server {id} runs out")),
     }
 }

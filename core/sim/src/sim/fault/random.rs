@@ -152,7 +152,7 @@ impl RandomFaults {
     /// Ends all faults that these random faults have begun. A fault that something else has already ended is skipped.
     pub(crate) fn end(self, world: &mut World) {
         for end in self.ends.values() {
-            let _ = world.command(end);
+            end_fault(world, end);
         }
     }
 
@@ -170,7 +170,7 @@ impl RandomFaults {
         while let Some(entry) = self.ends.first_entry()
             && entry.key().0 <= now
         {
-            let _ = world.command(&entry.remove());
+            end_fault(world, &entry.remove());
         }
         if self.next <= now {
             self.begin(world);
@@ -245,8 +245,14 @@ impl RandomFaults {
     }
 
     fn kill(&mut self, world: &mut World, server: ServerId) {
-        let killed = world.command(&Command::Kill { server });
-        if killed.is_ok() {
+        // An operator stops a server more gently.
+        let is_planned = world.spec().service.keep_clients && self.rng.below(3) == 0;
+        let has_ended = if is_planned {
+            world.cluster.stop_server(server)
+        } else {
+            world.command(&Command::Kill { server }).is_ok()
+        };
+        if has_ended {
             self.ends_later(world.now(), Command::Restart { server });
         }
     }
@@ -255,6 +261,14 @@ impl RandomFaults {
     pub fn mend(world: &mut World) {
         world.mend_all();
     }
+}
+
+/// Carries out the command that ends a fault, unless something else has ended it.
+fn end_fault(world: &mut World, end: &Command) {
+    if let Command::Restart { server } = end {
+        world.end_stop(*server);
+    }
+    let _ = world.command(end);
 }
 
 /// What a client may need once there is a leader: to find a server, open a session, and repeat a failed write.

@@ -33,6 +33,7 @@ use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::config::Config;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::server::moves;
 use zebu_protocol::wire::client::{Outcome, Request, Response};
 use zebu_protocol::wire::record::Id;
 use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
@@ -217,6 +218,7 @@ impl CommittedState {
                     ));
                 }
             },
+            TxnBody::Error { .. } if moves::is_move(&txn.header) => (Err(ZkError::SessionMoved), Vec::new()),
             _ => self.execute(txn)?,
         };
 

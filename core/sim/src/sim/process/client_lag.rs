@@ -30,6 +30,15 @@ pub(crate) struct Stall {
     pub frames: Vec<Bytes>,
 }
 
+/// What has arrived for a connection that is paused. See `servers/client_port/hold.rs`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct HeldConn {
+    /// From the server.
+    pub messages: Vec<Message>,
+    /// From the client.
+    pub frames: Vec<Bytes>,
+}
+
 impl ClientLag {
     pub fn is_stalled(&self, link: ClientConnId) -> bool {
         self.stalls.contains_key(&link)

@@ -17,7 +17,7 @@ use crate::sim::clock::Clock;
 use crate::sim::command::fault::FaultyServer;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::process::apache_election::ApacheElection;
-use crate::sim::process::client_lag::ClientLag;
+use crate::sim::process::client_lag::{ClientLag, HeldConn};
 use crate::sim::process::space::{Monitor, Sizes};
 use crate::sim::running_snapshot::RunningSnapshot;
 use crate::sim::spec::Span;
@@ -86,6 +86,12 @@ pub(crate) struct Process {
     pub election_conns: BTreeMap<ServerId, ElectionConn>,
     pub client_conns: BTreeMap<ClientConnId, ClientConn>,
     pub client_lag: ClientLag,
+    /// The client connections that are paused, because the server keeps them through an election.
+    pub held_conns: BTreeMap<ClientConnId, HeldConn>,
+    /// When the server began to serve, or has last got a packet while it served, by its own clock.
+    pub served_packet_at: Instant,
+    /// Whether it was asked to stop.
+    pub is_stopping: bool,
     pub snapshots: Vec<RunningSnapshot>,
     /// Pending reads. They are answered at the end of the step.
     pub reads: VecDeque<PendingRead>,
@@ -187,6 +193,9 @@ impl Process {
             election_conns: BTreeMap::new(),
             client_conns: BTreeMap::new(),
             client_lag: ClientLag::default(),
+            held_conns: BTreeMap::new(),
+            served_packet_at: Instant::ZERO,
+            is_stopping: false,
             snapshots: Vec::new(),
             reads: VecDeque::new(),
             touched: BTreeSet::new(),
@@ -348,6 +357,8 @@ impl Process {
         self.election_conns.clear();
         self.client_conns.clear();
         self.client_lag = ClientLag::default();
+        self.held_conns.clear();
+        self.is_stopping = false;
         self.snapshots.clear();
         self.monitor = Monitor::default();
         self.reads.clear();

@@ -9,7 +9,9 @@ use alloc::format;
 use alloc::string::String;
 use bytes::BytesMut;
 use zebu_protocol::disk::txn_log::{self, LogEnd, LogScanner};
+use zebu_protocol::input::Input;
 use zebu_protocol::rng::Rng;
+use zebu_protocol::server::Server;
 
 /// How a server stops.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,6 +47,20 @@ impl ServerDriver<'_> {
         self.cx.record(|| TraceEvent::Stopped { server, unsynced: loss.unsynced as u32, kept: loss.kept as u32 });
         self.clients.measure_leader(self.cx, self.net, self.processes);
         self.cx.report_violations();
+    }
+
+    /// Asks the server to finish the requests in progress. Its process ends after that.
+    pub fn begin_to_stop(&mut self) {
+        let server = self.id();
+        self.cx.record(|| TraceEvent::Failure { what: format!("server {server} is asked to stop") });
+        self.process_mut().is_stopping = true;
+        self.drive(Input::Stop);
+    }
+
+    pub(super) fn stop_if_finished(&mut self) {
+        if self.process().server.as_ref().is_some_and(Server::may_stop) {
+            self.kill(Crash::Process);
+        }
     }
 
     /// Decides which of the records that were not synced are on the disk.

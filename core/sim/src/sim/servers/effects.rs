@@ -46,6 +46,9 @@ impl ServerDriver<'_> {
         while let Some(input) = self.next_input() {
             let process = &mut self.processes[self.index];
             let now = process.clock.now(self.cx.now);
+            if process.serves() && matches!(input, Input::Packet { .. }) {
+                process.served_packet_at = now.mono;
+            }
             let Some(server) = &mut process.server else { break };
             match &mut process.apache_election {
                 Some(election) => election.step(server, now, input, &mut fx),
@@ -66,9 +69,11 @@ impl ServerDriver<'_> {
         self.begin_sync();
 
         self.cx.checks.check_server(self.index, self.processes, has_served);
+        self.check_hold();
         self.cx.pass_commits_to_model();
         self.cx.report_violations();
         self.deliver_position_reports();
+        self.stop_if_finished();
     }
 
     /// The next waiting input. When none is left, a measurement of disk and memory may give one more.
@@ -107,6 +112,7 @@ impl ServerDriver<'_> {
                 Effect::Compact { upto } => self.on_compact(upto),
                 Effect::ToClient { conn, msg } => self.pass_to_client_conn(conn, msg),
                 Effect::Serving(serving) => self.on_serving(serving),
+                Effect::Hold => self.on_hold(),
                 Effect::Halt(why) => {
                     self.cx.checks.on_halt(self.index, &why);
                     self.cx.record(|| TraceEvent::Halted { server, why: why.to_string() });
@@ -132,6 +138,7 @@ impl ServerDriver<'_> {
                     | Deadline::Containers
                     | Deadline::QuotaCount
                     | Deadline::Notifications
+                    | Deadline::Hold
             ) | None
         );
 
@@ -218,21 +225,35 @@ impl ServerDriver<'_> {
 
     /// The server has begun or ceased to serve clients.
     fn on_serving(&mut self, serving: Option<Serving>) {
-        let server = self.id();
-        self.cx.checks.on_serving(self.index, serving, self.processes);
-        self.cx.record(|| TraceEvent::Serving { server, epoch: serving.map(|serving| serving.epoch) });
-        self.clients.measure_leader(self.cx, self.net, self.processes);
-
+        self.note_serving(serving);
         if serving.is_some() {
+            let process = &mut self.processes[self.index];
+            process.served_packet_at = process.clock.local(self.cx.now);
+
             if self.leads() {
                 self.clients.measure_election(self.cx);
             }
+            let server = self.id();
             self.clients.measure_serving(self.cx, server);
+            self.resume_client_conns();
         } else {
             for link in self.process().client_conns.keys().copied().collect::<Vec<_>>() {
                 self.pass_to_client_conn(link, ToClient::Close(CloseReason::NotServing));
             }
         }
+    }
+
+    /// The server has ceased to serve, but keeps its clients.
+    fn on_hold(&mut self) {
+        self.note_serving(None);
+        self.pause_client_conns();
+    }
+
+    fn note_serving(&mut self, serving: Option<Serving>) {
+        let server = self.id();
+        self.cx.checks.on_serving(self.index, serving, self.processes);
+        self.cx.record(|| TraceEvent::Serving { server, epoch: serving.map(|serving| serving.epoch) });
+        self.clients.measure_leader(self.cx, self.net, self.processes);
     }
 
     fn leads(&self) -> bool {

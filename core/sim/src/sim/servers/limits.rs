@@ -1,5 +1,6 @@
 //! Checks limits: sessions and unresponsive peers must end in time, and logs and queues must stay small.
 
+use crate::sim::actor::Actor;
 use crate::sim::clients::Clients;
 use crate::sim::context::Context;
 use crate::sim::net::ConnKind;
@@ -11,7 +12,7 @@ use alloc::format;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::effect::Record;
-use zebu_protocol::id::{ClientConnId, SessionId};
+use zebu_protocol::id::{ClientConnId, ServerId, SessionId};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
 use zebu_protocol::wire::op::OpCode;
@@ -114,6 +115,30 @@ impl ServerDriver<'_> {
             let why = format!("leader {leader} ends session {session}, though its client is connected and sends pings");
             self.cx.checks.violate(Rule::SessionsLiveOn, why);
         }
+        if is_expiry && let Some(home) = self.server_that_holds(header.session) {
+            let why =
+                format!("leader {} ends session {}, while server {home} holds its client", self.id(), header.session);
+            self.cx.checks.violate(Rule::HoldEnds, why);
+        }
+    }
+
+    /// The running server that keeps the client of this session through an election, if that client has been pinging.
+    fn server_that_holds(&self, session: SessionId) -> Option<ServerId> {
+        let actor = self.clients.actors.values().find(|actor| actor.client.session() == Some(session))?;
+        let home = self.processes.of(actor.home)?;
+        let is_held = home.held_conns.contains_key(&ClientConnId(actor.conn?));
+        let is_calm = !actor.dead && !actor.paused && !actor.cut && !home.paused && self.has_time_for_pings(actor);
+        (is_held && is_calm).then_some(home.id)
+    }
+
+    /// A client pings after a third of its timeout. The leader may need a tick and four messages to learn of that: the
+    /// ping, the report of the client's server, and the leader's question with its response. If all that doesn't fit
+    /// into the timeout, the session may expire without a fault.
+    fn has_time_for_pings(&self, actor: &Actor) -> bool {
+        let spec = &self.cx.options.spec;
+        let timeout = actor.client.timeout();
+        let trip = Duration::from_micros(spec.latency.max_us.max(spec.client_latency.max_us));
+        timeout / 3 + tick(spec) + trip * 4 < timeout
     }
 
     /// Whether the pings of a session's client surely reach this leader in time. In case of doubt the result is false.
@@ -127,11 +152,7 @@ impl ServerDriver<'_> {
 
         let spec = &self.cx.options.spec;
         let timeout = actor.client.timeout();
-        // A client pings after a third of its timeout. The leader may need a tick and four messages to learn of that:
-        // the ping, the report of the client's server, and the leader's question with its response. If all that doesn't
-        // fit into the timeout, the session may expire without a fault.
-        let trip = Duration::from_micros(spec.latency.max_us.max(spec.client_latency.max_us));
-        if timeout / 3 + tick(spec) + trip * 4 >= timeout {
+        if !self.has_time_for_pings(actor) {
             return false;
         }
 

@@ -6,7 +6,7 @@
 //! * `Faults`, for 2 to 15 seconds.
 //! * In some seeds, progress while much is still broken: `PartialLinks`, `SlowDisks` or `PartialRecovery`.
 //! * `Recovery`, after everything was repaired. The *probe*, a new client, must get a write through.
-//! * The final checks: `LastReads`, and in some seeds `Expiry` or `LastWrite`.
+//! * The final checks: `LastAnswers`, `LastReads`, and in some seeds `Expiry` or `LastWrite`.
 //!
 //! With `--operator` or `--shortages`, the driver hands the whole seed to `Operator` or `Shortages`.
 
@@ -71,6 +71,8 @@ enum Phase {
     PartialRecovery(BTreeSet<ServerId>),
     /// A successful write of the probe after everything was repaired, and the same state on all servers.
     Recovery,
+    /// The responses to these requests, which clients had sent on their present connections.
+    LastAnswers(Vec<(ClientId, i32)>),
     /// The response to one last read of each of these clients.
     LastReads(Vec<ClientId>),
     /// The expiry of these sessions, whose clients are gone. The server is the leader when the wait began.
@@ -269,7 +271,18 @@ impl SweepDriver {
             Phase::Recovery => {
                 if self.has_recovered(world) {
                     world.check_ledger();
-                    self.begin_last_reads(world);
+                    self.await_last_answers(world);
+                }
+            }
+            Phase::LastAnswers(requests) => {
+                let open = world.cluster.clients.unanswered_requests();
+                match requests.iter().find(|request| open.contains(request)) {
+                    None => self.begin_last_reads(world),
+                    Some(_) if world.now() < self.end => self.next = Some(world.now() + POLL),
+                    Some((client, xid)) => {
+                        let why = format!("client {client} is still connected, but its request {xid} gets no answer");
+                        world.violate(Rule::WriteOnce, why);
+                    }
                 }
             }
             Phase::LastReads(clients) => {
@@ -510,6 +523,15 @@ impl SweepDriver {
         let within = (bound(world.spec()) + world.hung_disk_time()).as_millis();
         let state = world.summary();
         world.violate(Rule::Progress, format!("{within} ms after {what} was repaired, {answered}: {state}"));
+    }
+
+    /// A connection that has lived through an election must not wait for ever for one of its responses.
+    fn await_last_answers(&mut self, world: &mut World) {
+        let keeps_clients = world.spec().service.keep_clients;
+        let requests = if keeps_clients { world.cluster.clients.unanswered_requests() } else { Vec::new() };
+        self.end = world.now() + bound(world.spec());
+        self.phase = Phase::LastAnswers(requests);
+        self.act(world);
     }
 
     /// Every client of the model makes one more read, before which it must get all pending events. Then all trees are

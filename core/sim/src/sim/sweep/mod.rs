@@ -24,6 +24,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::config::{BrokenRule, ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
+use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::state_hash::StateHash;
 use zebu_protocol::time::Instant;
@@ -68,7 +69,8 @@ impl Sweep {
         let fixed_size = servers.is_some();
         let failures = self.failures.bits();
         let varied = self.failures != FailureModes::OPERATOR;
-        let sweep = SweepSpec { fixed_size, model, local_sessions, varied, failures, ..SweepSpec::default() };
+        let usual = SweepSpec { may_keep_clients: true, ..SweepSpec::default() };
+        let sweep = SweepSpec { fixed_size, model, local_sessions, varied, failures, ..usual };
 
         let usual = WorldSpec::default();
         let servers = servers.unwrap_or(usual.servers);
@@ -199,6 +201,16 @@ fn draw_driver(seed: u64, spec: &mut WorldSpec) {
     }
 }
 
+/// Three of four seeds have `keepClients`, as a real server has by default. In some of them one server lacks it, as
+/// during an upgrade.
+fn draw_kept_clients(spec: &mut WorldSpec) {
+    let mut rng = Rng::new(spec.seed).fork(sweep_streams::KEEP_CLIENTS);
+    spec.service.keep_clients = rng.below(4) > 0;
+    if spec.service.keep_clients && rng.below(6) == 0 {
+        spec.closing_server = Some(ServerId(rng.between(1, spec.servers.into()).cast_signed()));
+    }
+}
+
 /// Draws the options of a seed that the model checks.
 fn draw_for_model(spec: &mut WorldSpec) {
     let seed = spec.seed;
@@ -235,6 +247,10 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
     }
     if options.model {
         draw_for_model(&mut spec);
+    }
+
+    if options.may_keep_clients {
+        draw_kept_clients(&mut spec);
     }
 
     // Three old voters and a new one: the ensemble must grow from an odd number (see `begin_to_grow`).

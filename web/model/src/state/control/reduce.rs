@@ -104,8 +104,9 @@ impl State {
                 self.submit(command_input::change_members(&self.playback, self.selected, join, leave))
             }
 
-            Action::Setup { servers, observers, seed, broken, bug, protocol, reconfig } => {
-                let usual = free_world(protocol);
+            Action::Setup { servers, observers, seed, broken, bug, protocol, reconfig, keep_clients } => {
+                let mut usual = free_world(protocol);
+                usual.service.keep_clients = keep_clients && protocol.is_zookeeper();
                 self.set_up(WorldSpec { servers, observers, seed, broken, reconfig, ..usual }, bug)
             }
             Action::Reset => self.reset(),

@@ -70,7 +70,16 @@ impl Viewer {
     pub fn new(seed: u64, lang: Lang, speed: i8) -> Viewer {
         let WorldSpec { servers, observers, protocol, .. } = *run::setup(seed).spec();
         let mut state = State::new(lang);
-        state.act(Action::Setup { servers, observers, seed, broken: None, bug: None, protocol, reconfig: false });
+        state.act(Action::Setup {
+            servers,
+            observers,
+            seed,
+            broken: None,
+            bug: None,
+            protocol,
+            reconfig: false,
+            keep_clients: false,
+        });
         state.act(Action::Faster(speed));
 
         let seen_outcomes = state.timeline().history().outcomes().all().len();

@@ -144,6 +144,7 @@ impl Peer {
             data: self.room().map(|room| room.data),
             is_short: self.room().is_some_and(|room| room.shortage().is_some()),
             is_report: false,
+            takes_claims: self.state.config.service.keep_clients,
         };
 
         match &self.role {
@@ -293,6 +294,7 @@ mod tests {
                 data,
                 is_short: is_lost,
                 is_report: is_busy,
+                takes_claims: is_lost,
             };
             assert_eq!(Contact::detach(&contact.attach("version=0")), (Some(contact), "version=0"));
         }

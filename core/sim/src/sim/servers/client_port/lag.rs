@@ -92,7 +92,7 @@ impl ServerDriver<'_> {
         if !self.process().client_lag.is_stalled(link) {
             return None;
         }
-        if self.process().paused {
+        if self.process().paused || self.process().held_conns.contains_key(&link) {
             let server = self.id();
             self.cx.queue.push(self.cx.now + PAUSE_POLL, Due::StallEnds { server, link });
             return Some(Handled::quiet(self.place()));

@@ -4,6 +4,7 @@
 //! the server's messages to it, and carries out its effects. Here `link` is the id of a client connection, and
 //! `machine` its `ClientConn`.
 
+mod hold;
 mod lag;
 
 use crate::sim::model::users::ADDRESS;
@@ -48,6 +49,7 @@ impl ServerDriver<'_> {
             return;
         }
         process.client_lag.forget(link);
+        process.held_conns.remove(&link);
         if let Some(server) = &mut process.server {
             server.store_mut().0.watches.remove_conn(link);
         }
@@ -61,24 +63,32 @@ impl ServerDriver<'_> {
     }
 
     pub(super) fn on_client_frame(&mut self, link: ClientConnId, frame: Bytes) {
-        let process = self.process_mut();
-        let Some(machine) = process.client_conns.get_mut(&link) else { return };
-        let mut out = Vec::new();
-        match process.client_lag.stall_of(link) {
-            Some(stall) => stall.frames.push(frame),
-            None => machine.on_frame(frame, &mut out),
+        if !self.process().client_conns.contains_key(&link) {
+            return;
         }
-        if let Some(session) = machine.session() {
-            self.touch(session);
-        }
-
-        self.carry_out_client_effects(link, out);
+        self.pass_frame(link, frame);
         self.answer_reads();
         if self.inputs.is_empty() {
             self.be_busy_for_work();
         } else {
             self.drive_all();
         }
+    }
+
+    /// Passes a frame to its connection, or keeps it if that is paused or stalled.
+    fn pass_frame(&mut self, link: ClientConnId, frame: Bytes) {
+        let process = self.process_mut();
+        let Some(machine) = process.client_conns.get_mut(&link) else { return };
+        let mut out = Vec::new();
+        match (process.held_conns.get_mut(&link), process.client_lag.stall_of(link)) {
+            (Some(held), _) => held.frames.push(frame),
+            (None, Some(stall)) => stall.frames.push(frame),
+            (None, None) => machine.on_frame(frame, &mut out),
+        }
+        if let Some(session) = machine.session() {
+            self.touch(session);
+        }
+        self.carry_out_client_effects(link, out);
     }
 
     /// Notes that a session's client was heard from. Such sessions are collected, and reported to the server half a
@@ -101,7 +111,15 @@ impl ServerDriver<'_> {
     }
 
     fn deliver_message(&mut self, link: ClientConnId, message: Message) {
+        if matches!(message.content, ToClient::Close(_)) {
+            self.deliver_last_messages(link);
+        }
+
         let process = self.process_mut();
+        if let Some(held) = process.held_conns.get_mut(&link) {
+            held.messages.push(message);
+            return;
+        }
         if let Some(stall) = process.client_lag.stall_of(link) {
             stall.messages.push_back(message);
             return;

@@ -234,7 +234,8 @@ impl Connection {
             let stalled = self.is_stalled();
             // While requests are throttled, a little is read ahead to detect closed connections and to know how long
             // requests wait.
-            let may_read = if stalled || self.waits_for_disk { self.incoming.has_room() } else { self.may_read() };
+            let only_reads_ahead = stalled || self.waits_for_disk || self.is_paused();
+            let may_read = if only_reads_ahead { self.incoming.has_room() } else { self.may_read() };
             if may_read {
                 self.incoming.make_room();
             }
@@ -336,6 +337,9 @@ impl Connection {
                 has_more = has_more || has_new_input;
             }
 
+            if self.is_paused() {
+                return Ok(());
+            }
             if let Some(read) = self.long_read.take() {
                 self.finish_read(*read).await;
             } else if self.turn.is_over() {
@@ -402,7 +406,13 @@ impl Connection {
 
     /// Whether there is room and time for more responses.
     fn may_continue(&mut self) -> bool {
-        self.closing.is_none() && self.out.len() < WRITE_BYTES && self.turn.has_time()
+        self.closing.is_none() && self.out.len() < WRITE_BYTES && !self.is_paused() && self.turn.has_time()
+    }
+
+    /// Whether the client must hear nothing, because the server keeps it through an election. Not even a ping is answered:
+    /// that would restart the client's timeout without renewing its session.
+    fn is_paused(&self) -> bool {
+        self.context.conns.is_holding() && self.link.session().is_some() && !self.handle.is_ended()
     }
 
     /// Loads the znodes of the next getData requests into the CPU's cache, if there are enough of them. Returns the
