@@ -164,7 +164,9 @@ impl Observations<'_> {
                 | Event::WritesWaited
                 | Event::Short(_)
                 | Event::SteppedAside(_)
-                | Event::Refused(_) => {}
+                | Event::Refused(_)
+                | Event::ClientsKept(_)
+                | Event::ClientsNotKept(..) => {}
             }
         }
 

@@ -82,7 +82,10 @@ impl<'a> Sweep<'a> {
             }
             Event::Reconfigured { .. } | Event::WritesWaited | Event::Short(_) | Event::Refused(_) => {}
             // No journal has these.
-            Event::Serving { leader: None } | Event::Unreachable { .. } => {}
+            Event::Serving { leader: None }
+            | Event::Unreachable { .. }
+            | Event::ClientsKept(_)
+            | Event::ClientsNotKept(..) => {}
         }
     }
 

@@ -5,7 +5,7 @@ use crate::checkup::Resource;
 use crate::standing::Lack;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
-use zebu_protocol::protocol_event::StandDown;
+use zebu_protocol::protocol_event::{NotKept, StandDown};
 
 /// The most entries of one kind.
 pub(super) const MAX_ENTRIES: usize = 200;
@@ -35,6 +35,9 @@ pub struct Journal {
     /// Oldest first. For the same reason they are no events.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shortages: Vec<Shortage>,
+    /// Oldest first. They are no events either.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held_clients: Vec<HeldClients>,
 }
 
 /// The answer to the command `incidents`.
@@ -68,6 +71,15 @@ pub struct Shortage {
     pub from_ms: i64,
     /// `None` if it has lasted until the end of the journal.
     pub to_ms: Option<i64>,
+}
+
+/// What became of some clients when their server had lost its leader, with `keepClients`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeldClients {
+    pub at_ms: i64,
+    pub count: usize,
+    /// Why they were disconnected. `None` if they were kept.
+    pub not_kept: Option<NotKept>,
 }
 
 /// The parts of a [`Standing`](crate::standing::Standing).
@@ -136,6 +148,9 @@ pub enum Event {
     Short(Resource),
     SteppedAside(Resource),
     Refused(Lack),
+    /// [`HeldClients`] were kept, or disconnected.
+    ClientsKept(usize),
+    ClientsNotKept(usize, NotKept),
 }
 
 impl Journal {
@@ -145,8 +160,8 @@ impl Journal {
     /// An empty journal that begins now.
     pub fn new(server: ServerId, now_ms: i64) -> Journal {
         let witness = Witness { server, from_ms: now_ms, to_ms: now_ms, is_sampled: false };
-        let (entries, terms, stalls, shortages) = Default::default();
-        Journal { witness, entries, load: Load::default(), terms, stalls, is_stalled: false, shortages }
+        let (entries, terms, stalls, shortages, held_clients) = Default::default();
+        Journal { witness, entries, load: Load::default(), terms, stalls, is_stalled: false, shortages, held_clients }
     }
 
     /// Adds an event, and forgets the oldest of its kind if there are too many.
@@ -179,6 +194,14 @@ impl Journal {
         self.is_stalled = true;
     }
 
+    /// Takes note of what became of some clients at an election.
+    pub fn add_held_clients(&mut self, clients: HeldClients) {
+        self.held_clients.push(clients);
+        if self.held_clients.len() > MAX_ENTRIES {
+            self.held_clients.remove(0);
+        }
+    }
+
     /// Takes note that it leads now, and has done so since the last call unless `is_new`.
     pub fn leads(&mut self, at_ms: i64, is_new: bool) {
         match self.terms.last_mut().filter(|_| !is_new) {
@@ -205,6 +228,7 @@ impl Journal {
         let times = times.chain(self.terms.iter_mut().flat_map(|(from_ms, to_ms)| [from_ms, to_ms]));
         let times =
             times.chain(self.shortages.iter_mut().flat_map(|one| one.to_ms.iter_mut().chain([&mut one.from_ms])));
+        let times = times.chain(self.held_clients.iter_mut().map(|clients| &mut clients.at_ms));
         times.chain([&mut self.witness.from_ms, &mut self.witness.to_ms])
     }
 }

@@ -4,6 +4,7 @@
 
 mod cause;
 mod grouping;
+mod held_clients;
 mod journal;
 mod leaders;
 mod load;
@@ -14,7 +15,7 @@ mod shortages;
 mod tests;
 
 pub use cause::Cause;
-pub use journal::{Entry, Event, Journal, Journals, Shortage, ShortageKind, Stall};
+pub use journal::{Entry, Event, HeldClients, Journal, Journals, Shortage, ShortageKind, Stall};
 pub use load::Load;
 pub use roles::{RoleChange, SampledRole, Standstill};
 
@@ -291,6 +292,7 @@ impl Chronicle {
 
         incidents.extend(shortages::incidents(&journals, now_ms));
         chronicle.incidents = newest(merging::merge(incidents));
+        held_clients::add(&mut chronicle.incidents, &journals);
         chronicle
     }
 }

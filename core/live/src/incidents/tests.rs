@@ -2,7 +2,7 @@ use super::*;
 use crate::checkup::Resource;
 use crate::standing::Standing;
 use zebu_protocol::id::{SessionId, Zxid};
-use zebu_protocol::protocol_event::StandDown;
+use zebu_protocol::protocol_event::{NotKept, StandDown};
 
 const HOUR: i64 = 3_600_000;
 const NOW: i64 = 3 * HOUR;
@@ -530,4 +530,21 @@ fn a_shortage_is_open_only_as_long_as_its_journal() {
         other.witness.to_ms = now_ms;
         assert_eq!(outline(&[short.clone(), other.clone()]), [(Kind::Short(lack(1)), HOUR, end, Writes::LeaderStayed)]);
     }
+}
+
+#[test]
+fn an_election_says_what_became_of_the_clients() {
+    let events = [(HOUR, stops(StandDown::LeaderGone, 0)), (HOUR + 20, serves(2, 2))];
+    let mut journals = [follower(1, events.clone()), follower(2, events), ended(3, HOUR)];
+    journals[0].add_held_clients(HeldClients { at_ms: HOUR + 21, count: 4, not_kept: None });
+    journals[1].add_held_clients(HeldClients { at_ms: HOUR + 20, count: 3, not_kept: None });
+    journals[1].add_held_clients(HeldClients { at_ms: HOUR + 20, count: 1, not_kept: Some(NotKept::SessionGone) });
+    // This server has only rejoined its leader.
+    journals[0].add_held_clients(HeldClients { at_ms: 2 * HOUR, count: 9, not_kept: Some(NotKept::OtherEpoch) });
+
+    let chronicle = chronicle(journals.iter());
+    let election = chronicle.incidents.iter().find(|incident| incident.kind == elected(2, 2)).unwrap();
+    let not_kept = election.parts.iter().filter(|part| matches!(part.event, Event::ClientsNotKept(..)));
+    assert_eq!(election.kept_clients(), 7);
+    assert_eq!(Vec::from_iter(not_kept.map(|part| &part.event)), [&Event::ClientsNotKept(1, NotKept::SessionGone)]);
 }

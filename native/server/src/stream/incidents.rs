@@ -2,11 +2,11 @@
 //! recording.
 
 use std::time::Duration;
-use zebu_live::incidents::{Event, Journal, Stall};
+use zebu_live::incidents::{Event, HeldClients, Journal, Stall};
 use zebu_live::standing::{Lack, Standing};
 use zebu_protocol::effect::{Effect, Serving};
 use zebu_protocol::id::{ServerId, Zxid};
-use zebu_protocol::protocol_event::{ProtocolEvent, StandDown};
+use zebu_protocol::protocol_event::{NotKept, ProtocolEvent, StandDown};
 use zebu_protocol::server::{ReadStore, Server};
 use zebu_protocol::space::Room;
 use zebu_protocol::status::TimerKind;
@@ -168,9 +168,16 @@ impl IncidentLog {
             ProtocolEvent::ConfigActivated { version, voters, observers } => {
                 Event::Reconfigured { version: *version, voters: voters.clone(), observers: observers.clone() }
             }
+            ProtocolEvent::ClientsKept { count } => return self.add_held_clients(now, *count, None),
+            ProtocolEvent::ClientsNotKept { count, why } => return self.add_held_clients(now, *count, Some(*why)),
             _ => return,
         };
         self.add(now, event);
+    }
+
+    fn add_held_clients(&mut self, now: Now, count: usize, not_kept: Option<NotKept>) {
+        self.journal.add_held_clients(HeldClients { at_ms: now.wall_ms, count, not_kept });
+        self.revision += 1;
     }
 
     fn check_standing<R: ReadStore>(&mut self, server: &Server<R>, now: Now) {

@@ -1,5 +1,6 @@
 //! The summary of an incident.
 
+use crate::texts::captions::not_kept_key;
 use crate::texts::{Key, Texts};
 use zebu_core::protocol_event::StandDown;
 use zebu_live::checkup::Resource;
@@ -23,6 +24,12 @@ pub fn title(t: &Texts, incident: &Incident) -> String {
 /// `None` unless writes were seen to fail or wait.
 fn harm(t: &Texts, incident: &Incident) -> Option<String> {
     let least_ms = incident.least_ms.unwrap_or(0);
+    let kept = incident.kept_clients();
+    if kept > 0 && incident.to_ms.is_some() {
+        let key = if least_ms > 0 { Key::IncidentHarmKeptAfter } else { Key::IncidentHarmKept };
+        return Some(t.fill(key, &[("time", &at_least(t, least_ms)), ("n", &kept)]));
+    }
+
     let key = match (incident.writes, incident.to_ms) {
         (Writes::LeaderStayed | Writes::Refused | Writes::Unknown, _) => return None,
         (Writes::Waited, None) => Key::IncidentStalling,
@@ -113,6 +120,11 @@ pub fn entry(t: &Texts, entry: &Entry) -> String {
         Event::Short(what) => about(Key::IncidentSawShort, &resource(t, *what)),
         Event::SteppedAside(what) => about(Key::IncidentSawAside, &resource(t, *what)),
         Event::Refused(_) => about(Key::IncidentSawRefused, &""),
+        Event::ClientsKept(count) => t.fill(Key::EventClientsKept, &[("s", &entry.server), ("n", count)]),
+        Event::ClientsNotKept(count, why) => {
+            let what = t.fill(Key::EventClientsNotKept, &[("s", &entry.server), ("n", count)]);
+            format!("{what} {}", t.t(not_kept_key(*why)))
+        }
         Event::Reconfigured { version, .. } => about(Key::IncidentSawReconfigured, version),
     }
 }

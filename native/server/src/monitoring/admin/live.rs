@@ -216,13 +216,14 @@ fn with_visible_names(paths: Vec<Busy<String>>, names: &VisibleNames<'_>) -> Vec
 
 fn journal(context: &ServerContext, load_since_ms: i64) -> Journal {
     let log = context.incidents.lock();
-    let Journal { witness, entries, load, terms, stalls, is_stalled, shortages } = log.journal();
+    let Journal { witness, entries, load, terms, stalls, is_stalled, shortages, held_clients } = log.journal();
     let mut journal = Journal {
         witness: *witness,
         entries: entries.clone(),
         load: load.since(load_since_ms),
         terms: terms.clone(),
         stalls: stalls.clone(),
+        held_clients: held_clients.clone(),
         is_stalled: *is_stalled,
         shortages: shortages.clone(),
     };

@@ -1,7 +1,7 @@
 //! The difference between two states of a journal. Its size depends on what has happened, not on the journal's size.
 
 use serde::{Deserialize, Serialize};
-use zebu_live::incidents::{Entry, Journal, Shortage, Stall, Witness};
+use zebu_live::incidents::{Entry, HeldClients, Journal, Shortage, Stall, Witness};
 
 /// Turns one state of a journal into a later one.
 #[derive(Debug, Serialize, Deserialize)]
@@ -15,11 +15,13 @@ pub(super) struct JournalChange {
     stalls: ListChange<Stall>,
     /// `None` from Zebu 0.3.0 and before.
     shortages: Option<ListChange<Shortage>>,
+    /// `None` from Zebu 0.4.0 and before.
+    held_clients: Option<ListChange<HeldClients>>,
 }
 
 impl JournalChange {
     pub(super) fn between(old: &Journal, new: &Journal) -> JournalChange {
-        let Journal { witness, entries, load, terms, stalls, is_stalled, shortages } = new;
+        let Journal { witness, entries, load, terms, stalls, is_stalled, shortages, held_clients } = new;
         JournalChange {
             witness: *witness,
             is_stalled: *is_stalled,
@@ -29,6 +31,7 @@ impl JournalChange {
             terms: ListChange::between(&old.terms, terms),
             stalls: ListChange::between(&old.stalls, stalls),
             shortages: Some(ListChange::between(&old.shortages, shortages)),
+            held_clients: Some(ListChange::between(&old.held_clients, held_clients)),
         }
     }
 
@@ -46,6 +49,9 @@ impl JournalChange {
         self.stalls.apply(&mut journal.stalls);
         if let Some(shortages) = self.shortages {
             shortages.apply(&mut journal.shortages);
+        }
+        if let Some(held_clients) = self.held_clients {
+            held_clients.apply(&mut journal.held_clients);
         }
     }
 }
