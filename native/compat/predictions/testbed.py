@@ -165,6 +165,8 @@ class Testbed:
         keys["max_session_ms"] = "maxSessionTimeout"
         settings = SETTINGS | {keys[name]: value for name, value in self.deployment["timeouts"].items()}
         settings |= {"4lw.commands.whitelist": "*"} | (READ_ONLY if "read_only" in self.deployment else {})
+        # The columns of a report are without it.
+        settings["keepClients"] = "false"
         if self.deployment.get("admin"):
             settings |= {"admin.enableServer": "true", "admin.serverAddress": host.host}
             settings["admin.serverPort"] = host.admin_port

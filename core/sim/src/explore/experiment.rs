@@ -57,7 +57,12 @@ impl ExperimentSpec {
     /// # Errors
     /// The deployment or a fault is invalid.
     pub fn world(&self) -> Result<World, ExperimentError> {
-        let spec = WorldSpec { trace: false, ..self.deployment.world_spec(self.seed) };
+        self.world_with(false)
+    }
+
+    fn world_with(&self, keep_clients: bool) -> Result<World, ExperimentError> {
+        let mut spec = WorldSpec { trace: false, ..self.deployment.world_spec(self.seed) };
+        spec.service.keep_clients = keep_clients;
         let mut world = World::deployed_with(&self.deployment, spec, self.has_curator_clients)
             .map_err(ExperimentError::Deployment)?;
         for fault in &self.faults {
@@ -80,7 +85,7 @@ impl ExperimentSpec {
     }
 
     pub(super) fn trial(&self) -> Result<Trial, ExperimentError> {
-        Ok(Trial::new(self.world()?, self.timing()))
+        Ok(Trial::new(self.world()?, self.world_with(true)?, self.timing()))
     }
 
     fn timing(&self) -> Timing {

@@ -33,4 +33,4 @@ pub use report::Report;
 pub use role::{AnyServer, Article, Mention, Role};
 pub use side_by_side::{SharedLine, side_by_side};
 pub use situation::{RESTART_MS, RestartOrder, Scope, Situation};
-pub use trial::{Stop, TrialOutcome};
+pub use trial::{KeptOutcome, Stop, TrialOutcome};

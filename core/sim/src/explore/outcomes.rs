@@ -36,6 +36,10 @@ pub enum Measure {
     SessionsAbandoned,
     /// From the expiry of a session until Curator reports `LOST`.
     Overlap,
+    /// [`Measure::Disconnected`] with `keepClients`. All measures before this one are without that.
+    DisconnectedIfKept,
+    /// [`Measure::WriteWait`] with `keepClients`.
+    WriteWaitIfKept,
 }
 
 /// One quantity over the runs of a row.
@@ -70,6 +74,13 @@ impl Outcomes<'_> {
     /// A quantity of all clients.
     pub fn figure(self, measure: Measure) -> Figure {
         self.figure_of(&|outcome| measure.of(outcome, outcome.sites()))
+    }
+
+    /// The worst value of a quantity with `keepClients`. `None` unless that changes how many clients are disconnected.
+    pub fn worst_if_kept(self, measure: Measure) -> Option<u64> {
+        let worst = |measure| self.figure(measure).worst;
+        let matters = worst(Measure::DisconnectedIfKept) != worst(Measure::Disconnected);
+        measure.if_kept().filter(|_| matters).map(worst)
     }
 
     /// A quantity of the clients of the site with this index.
@@ -132,6 +143,8 @@ impl Measure {
             Measure::CatchUp => "catch_up_us",
             Measure::SessionsAbandoned => "sessions_abandoned",
             Measure::Overlap => "overlap_us",
+            Measure::DisconnectedIfKept => "kept_disconnected",
+            Measure::WriteWaitIfKept => "kept_write_wait_us",
         }
     }
 
@@ -140,7 +153,16 @@ impl Measure {
         self.name().ends_with("_us")
     }
 
-    fn of(self, outcome: &TrialOutcome, sites: &[SiteOutcome]) -> u64 {
+    /// The same quantity with `keepClients`, if a report has that.
+    pub const fn if_kept(self) -> Option<Measure> {
+        match self {
+            Measure::Disconnected => Some(Measure::DisconnectedIfKept),
+            Measure::WriteWait => Some(Measure::WriteWaitIfKept),
+            _ => None,
+        }
+    }
+
+    pub(super) fn of(self, outcome: &TrialOutcome, sites: &[SiteOutcome]) -> u64 {
         let sum = |count: fn(&SiteOutcome) -> u32| sites.iter().map(|site| u64::from(count(site))).sum();
         let longest = |wait: fn(&SiteOutcome) -> Option<u64>| {
             sites.iter().map(|site| wait(site).unwrap_or(Figure::ENDLESS)).max().unwrap_or(0)
@@ -158,6 +180,14 @@ impl Measure {
             Measure::Latency => outcome.latency_us.unwrap_or(Figure::ENDLESS),
             Measure::Elections => outcome.elections.into(),
             Measure::CatchUp => outcome.catch_up_us.unwrap_or(Figure::ENDLESS),
+            Measure::DisconnectedIfKept => match outcome.if_kept {
+                Some(kept) => kept.disconnected,
+                None => Measure::Disconnected.of(outcome, sites),
+            },
+            Measure::WriteWaitIfKept => match outcome.if_kept {
+                Some(kept) => kept.write_wait_us,
+                None => Measure::WriteWait.of(outcome, sites),
+            },
         }
     }
 }

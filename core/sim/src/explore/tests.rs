@@ -166,7 +166,7 @@ fn a_violated_invariant_comes_first_and_its_run_is_the_worst() {
     spec.broken = Some(BrokenRule::AckBeforeSync);
     let world = crate::sim::World::deployed(&experiment.deployment, spec).unwrap();
     let mut outcomes = lines[0].runs().to_vec();
-    outcomes[0] = trial::Trial::new(world, timing::Timing::new(&deployment, &[])).run_to_end();
+    outcomes[0] = trial::Trial::new(world.clone(), world, timing::Timing::new(&deployment, &[])).run_to_end();
     lines[0] = Line::new(lines[0].plans().to_vec(), outcomes);
     let report = Report::new(deployment, options, leaders, lines);
 
@@ -376,4 +376,18 @@ fn curator_reports_the_loss_long_after_the_expiry() {
     let outcome = outcome_of(&deployment, &[FailureSpec::CutOff(Location::Site("B".into())).into()]);
     let [near, far] = outcome.sites() else { panic!("two sites") };
     assert!(near.overlap_us == 0 && (3_000_000..13_000_000).contains(&far.overlap_us), "{far:?}");
+}
+
+#[test]
+fn kept_clients_are_spared_a_crash_of_the_leader_but_not_its_power_failure() {
+    let deployment = with_servers(3);
+    let disconnected = |what| {
+        let situation = Situation::Single(FaultSpec { what, after_ms: 0, for_ms: None });
+        let runs = [situation.experiment(&deployment, ServerId(3), 1).outcome().unwrap()];
+        [Measure::Disconnected, Measure::DisconnectedIfKept].map(|measure| Outcomes(&runs).figure(measure).worst)
+    };
+
+    let all = u64::from(deployment.sites[0].clients);
+    assert_eq!(disconnected(FailureSpec::Crash(server(3))), [all, all / 3]);
+    assert_eq!(disconnected(FailureSpec::PowerOff(server(3))), [all, all]);
 }

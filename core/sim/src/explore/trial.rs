@@ -1,5 +1,6 @@
 //! Runs one experiment, and sums up what its clients experienced.
 
+use super::outcomes::Measure;
 use super::timing::Timing;
 use crate::sim::World;
 use crate::sim::check::Rule;
@@ -30,8 +31,20 @@ pub struct TrialOutcome {
     pub violation: Option<Rule>,
     /// The longest time from the start of a server with an empty disk until it served. `None` if one never did.
     pub catch_up_us: Option<u64>,
+    /// The same run with `keepClients`. `None` if that can't matter, because no client was disconnected by an election.
+    pub if_kept: Option<KeptOutcome>,
     sites: [SiteOutcome; MAX_SITES as usize],
     site_count: usize,
+}
+
+/// What `keepClients` changes in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct KeptOutcome {
+    /// The clients that lost a connection.
+    pub disconnected: u64,
+    /// The longest wait of one client for a write.
+    pub write_wait_us: u64,
 }
 
 /// Why writes have stopped.
@@ -59,23 +72,31 @@ impl TrialOutcome {
     }
 }
 
-/// An experiment in progress.
+/// An experiment in progress. It runs with Apache's behaviour, and then with `keepClients` if that can matter.
 pub(super) struct Trial {
     world: World,
+    /// The world of the second run, until that begins.
+    keeping_world: Option<World>,
+    /// The outcome of the first run, during the second.
+    first: Option<TrialOutcome>,
     timing: Timing,
     /// All events up to this time have run. It grows by whole samples, so budgets don't influence the outcome.
     reached_ms: u64,
 }
 
 impl Trial {
-    pub fn new(world: World, timing: Timing) -> Trial {
-        Trial { world, timing, reached_ms: 0 }
+    pub fn new(world: World, keeping_world: World, timing: Timing) -> Trial {
+        Trial { world, keeping_world: Some(keeping_world), first: None, timing, reached_ms: 0 }
     }
 
     pub fn run_to_end(mut self) -> TrialOutcome {
-        self.reached_ms = self.timing.end();
-        self.world.run_until(instant(self.reached_ms));
-        self.outcome()
+        loop {
+            self.reached_ms = self.timing.end();
+            self.world.run_until(instant(self.reached_ms));
+            if let Some(outcome) = self.end_run() {
+                return outcome;
+            }
+        }
     }
 
     /// Takes events from `budget` until the outcome is known. It is known early if the run has become steady.
@@ -84,13 +105,34 @@ impl Trial {
         loop {
             *budget = budget.checked_sub(1)?;
             let next = end.min(self.reached_ms + SAMPLE_MS);
-            if self.world.step_within(Some(instant(next))).is_none() {
-                self.reached_ms = next;
-                if next == end || (may_end_early && self.is_steady()) {
-                    return Some(self.outcome());
-                }
+            if self.world.step_within(Some(instant(next))).is_some() {
+                continue;
+            }
+
+            self.reached_ms = next;
+            let is_over = next == end || (may_end_early && self.is_steady());
+            if is_over && let Some(outcome) = self.end_run() {
+                return Some(outcome);
             }
         }
+    }
+
+    /// Returns the outcome of the experiment, or begins its second run.
+    fn end_run(&mut self) -> Option<TrialOutcome> {
+        let outcome = self.outcome();
+        let of = |measure: Measure| measure.of(&outcome, outcome.sites());
+        if let Some(first) = self.first {
+            let kept = KeptOutcome { disconnected: of(Measure::Disconnected), write_wait_us: of(Measure::WriteWait) };
+            let violation = first.violation.or(outcome.violation);
+            return Some(TrialOutcome { if_kept: Some(kept), violation, ..first });
+        }
+
+        let can_matter = outcome.elections > 0 && of(Measure::Disconnected) > 0;
+        let Some(world) = self.keeping_world.take().filter(|_| can_matter) else { return Some(outcome) };
+        self.world = world;
+        self.first = Some(outcome);
+        self.reached_ms = 0;
+        None
     }
 
     fn is_steady(&self) -> bool {
@@ -120,6 +162,7 @@ impl Trial {
             catch_up_us: catch_up.map(|time| time.as_micros() as u64),
             sites: core::array::from_fn(|index| found.get(index).copied().unwrap_or(SiteOutcome::UNHARMED)),
             site_count: found.len(),
+            if_kept: None,
             stop: latency_us.is_none().then(|| self.stop()),
             outage_us: self.longest_outage_us(first_change),
             sessions_lost: total(|sample| sample.expired_sessions),

@@ -172,7 +172,12 @@ fn words((measure, value): (Measure, u64)) -> String {
         Measure::SessionsLost => "sessions lost",
         Measure::LocksLost => "Curator LOST",
         Measure::CatchUp => "server back after",
-        Measure::Latency | Measure::Elections | Measure::SessionsAbandoned | Measure::Overlap => measure.name(),
+        Measure::Latency
+        | Measure::Elections
+        | Measure::SessionsAbandoned
+        | Measure::Overlap
+        | Measure::DisconnectedIfKept
+        | Measure::WriteWaitIfKept => measure.name(),
     };
     match value {
         Figure::ENDLESS => format!("{name}: no end"),

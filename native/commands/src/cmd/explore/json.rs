@@ -47,6 +47,8 @@ fn of_line(deployment: &Deployment, line: &Line, lab: &str) -> Value {
         "write_wait_us": figure(Measure::WriteWait),
         "latency_us": figure(Measure::Latency),
         "disconnected": figure(Measure::Disconnected),
+        "kept_disconnected": figure(Measure::DisconnectedIfKept),
+        "kept_write_wait_us": figure(Measure::WriteWaitIfKept),
         "sessions_lost": figure(Measure::SessionsLost),
         "sessions_abandoned": figure(Measure::SessionsAbandoned),
         "overlap_us": figure(Measure::Overlap),

@@ -161,6 +161,7 @@ fn details(reports: &[&Report], line: &SharedLine<'_>, style: &Style<'_>) -> Vec
     for (side, (Report { deployment, .. }, line)) in reports.iter().zip(&line.sides).enumerate() {
         let Some(line) = line else { continue };
         let number = if reports.len() > 1 { format!("({}) ", side + 1) } else { String::new() };
+        out.extend(if_kept(line).map(|text| format!("    {number}{text}")));
         let has_details = deployment.sites.len() > 1 || deployment.read_only;
         let sites =
             (0..deployment.sites.len()).filter(|_| has_details).filter_map(|site| of_site(deployment, line, site));
@@ -170,6 +171,13 @@ fn details(reports: &[&Report], line: &SharedLine<'_>, style: &Style<'_>) -> Vec
         out.extend(run.map(|run| format!("    {}", link(style.lab, &run))));
     }
     out
+}
+
+/// `None` unless `keepClients` changes how many clients are disconnected.
+fn if_kept(line: &Line) -> Option<String> {
+    let disconnected = line.outcomes().worst_if_kept(Measure::Disconnected)?;
+    let wait = shown(Measure::WriteWait, line.outcomes().worst_if_kept(Measure::WriteWait)?);
+    Some(format!("with keepClients, which is the default: writes wait {wait}; {disconnected} step down"))
 }
 
 /// `None` if its clients keep their connections.

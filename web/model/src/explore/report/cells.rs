@@ -72,6 +72,9 @@ fn figure(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure)
         details.push(texts.fill(Key::ReportReads, &[("time", &reads)]));
         details.extend(by_site(texts, deployment, line, Measure::ReadWait));
     }
+    if let Some(value) = line.outcomes().worst_if_kept(measure) {
+        details.insert(0, texts.fill(Key::ReportIfKept, &[("value", &shown(texts, measure, value))]));
+    }
     let abandoned = line.outcomes().figure(Measure::SessionsAbandoned).worst;
     if measure == Measure::SessionsLost && abandoned > 0 {
         details.push(texts.fill(Key::ReportAbandoned, &[("n", &abandoned)]));
