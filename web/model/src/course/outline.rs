@@ -140,7 +140,7 @@ pub static CHAPTERS: [Chapter; 8] = [
         about: Key::CoursePartOperationAbout,
         main: section(
             Key::CoursePartOperation,
-            "observers reads-scale snapshot-and-replay rolling-restart members-change",
+            "observers reads-scale snapshot-and-replay rolling-restart clients-kept members-change",
         ),
         cover: "snapshot-and-replay",
     },
