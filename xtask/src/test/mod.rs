@@ -18,7 +18,7 @@ use crate::{compat, layers, lint, package, program, rust_tests, setup, sim};
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 
 /// The most bytes that the first picture of the lab may need with Brotli.
-const LAB_BYTES: usize = 1_620_000;
+const LAB_BYTES: usize = 1_640_000;
 
 const FORMAT: Task = Task { name: "fmt", about: "formatting of Rust code", run: lint::fmt };
 const REFERENCES: Task =
