@@ -196,11 +196,11 @@ pub enum ProtocolEvent {
 #[serde(rename_all = "snake_case")]
 pub enum NotKept {
     /// The leader had fallen silent or had lost its quorum, so other servers may have gone on for a while.
-    NoQuorum,
+    Silence,
     /// This server was paused, or has left because of its disk, its memory or a wrong packet.
     OwnFault,
-    /// The election took longer than the client's session timeout allows.
-    TooLong,
+    /// No new leader was found in the time that the client's session timeout allows.
+    NoNewLeader,
     /// The old or the new leader takes no claims.
     UnsupportedLeader,
     /// This server has not joined the very next epoch, so it can't tell what became of the client's requests.
@@ -216,9 +216,9 @@ pub enum NotKept {
 impl NotKept {
     /// All reasons.
     pub const ALL: [NotKept; 8] = [
-        NotKept::NoQuorum,
+        NotKept::Silence,
         NotKept::OwnFault,
-        NotKept::TooLong,
+        NotKept::NoNewLeader,
         NotKept::UnsupportedLeader,
         NotKept::OtherEpoch,
         NotKept::Snapshot,
@@ -229,9 +229,9 @@ impl NotKept {
     /// A stable name, for metrics.
     pub const fn name(self) -> &'static str {
         match self {
-            NotKept::NoQuorum => "no_quorum",
+            NotKept::Silence => "silence",
             NotKept::OwnFault => "own_fault",
-            NotKept::TooLong => "too_long",
+            NotKept::NoNewLeader => "no_new_leader",
             NotKept::UnsupportedLeader => "unsupported_leader",
             NotKept::OtherEpoch => "other_epoch",
             NotKept::Snapshot => "snapshot",
@@ -243,9 +243,9 @@ impl NotKept {
     /// The reason in words.
     pub const fn text(self) -> &'static str {
         match self {
-            NotKept::NoQuorum => "the leader was silent or had no quorum",
+            NotKept::Silence => "the leader was silent or had no quorum",
             NotKept::OwnFault => "this server was paused, or could not go on in its role",
-            NotKept::TooLong => "there was no leader for a third of the session timeout",
+            NotKept::NoNewLeader => "there was no new leader in time",
             NotKept::UnsupportedLeader => "the leader runs Apache's server, an older Zebu, or has keepClients=false",
             NotKept::OtherEpoch => "this server has not joined the very next epoch",
             NotKept::Snapshot => "this server needed a snapshot, which fires no watches",
@@ -361,7 +361,7 @@ impl fmt::Display for ProtocolEvent {
             ProtocolEvent::ClientsHeld { count } => write!(f, "holding {} until there is a leader", clients(*count)),
             ProtocolEvent::ClientsKept { count } => write!(f, "kept {} through the election", clients(*count)),
             ProtocolEvent::ClientsNotKept { count, why } => {
-                write!(f, "disconnected {}: {}", clients(*count), why.text())
+                write!(f, "disconnected {}: {} ({})", clients(*count), why.text(), why.name())
             }
         }
     }

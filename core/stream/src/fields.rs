@@ -126,7 +126,7 @@ enums! {
         12 NotLeading, 13 OtherLeader, 14 NoRoom,
     }
     NotKept {
-        0 NoQuorum, 1 OwnFault, 2 TooLong, 3 UnsupportedLeader, 4 OtherEpoch, 5 Snapshot, 6 SessionGone,
+        0 Silence, 1 OwnFault, 2 NoNewLeader, 3 UnsupportedLeader, 4 OtherEpoch, 5 Snapshot, 6 SessionGone,
         7 LeaderDoesNotServe,
     }
     Role { 0 Looking, 1 Following, 2 Leading, 3 Observing }

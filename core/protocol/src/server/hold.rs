@@ -186,7 +186,7 @@ impl Service {
         let ends = self.shortest_timeouts(cx.store).into_iter();
         let ends = ends.map(|(session, timeout_ms)| (session, heard_at + self.hold_time(timeout_ms)));
         let (over, waiting): (Vec<_>, Vec<_>) = ends.partition(|(_, end)| *end <= now);
-        self.let_go(over.into_iter().map(|(session, _)| session).collect(), NotKept::TooLong, cx.fx);
+        self.let_go(over.into_iter().map(|(session, _)| session).collect(), NotKept::NoNewLeader, cx.fx);
         if handshakes_end <= now {
             self.refuse_handshakes(cx.fx);
         }

@@ -87,7 +87,7 @@ impl Service {
     }
 
     fn start_read_only<R: ReadStore>(&mut self, cx: &mut Context<'_, R>) {
-        self.end_hold(cx, NotKept::TooLong);
+        self.end_hold(cx, NotKept::NoNewLeader);
         if !self.has_had_leader() {
             // Nobody can say how much of the log is committed. Apache's server shows all of it too.
             let mut state_machine = ServiceStateMachine { service: self, store: cx.store, now: cx.now };

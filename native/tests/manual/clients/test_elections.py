@@ -115,7 +115,7 @@ def test_a_server_without_a_quorum_answers_nothing_and_closes_before_the_session
         connection.sendall(PING)
         assert connection.recv(4096) == b""
         assert time.monotonic() - killed < 12
-    lonely.wait_for_log("disconnected 1 client: there was no leader for a third of the session timeout")
+    lonely.wait_for_log("disconnected 1 client: there was no new leader in time (no_new_leader)")
 
 
 def test_a_new_connection_waits_for_the_next_leader(start_ensemble):

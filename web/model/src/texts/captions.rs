@@ -275,9 +275,9 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
 /// Why a server has not kept a client through an election.
 pub fn not_kept_key(why: NotKept) -> Key {
     match why {
-        NotKept::NoQuorum => Key::NotKeptNoQuorum,
+        NotKept::Silence => Key::NotKeptSilence,
         NotKept::OwnFault => Key::NotKeptOwnFault,
-        NotKept::TooLong => Key::NotKeptTooLong,
+        NotKept::NoNewLeader => Key::NotKeptNoNewLeader,
         NotKept::UnsupportedLeader => Key::NotKeptUnsupportedLeader,
         NotKept::OtherEpoch => Key::NotKeptOtherEpoch,
         NotKept::Snapshot => Key::NotKeptSnapshot,

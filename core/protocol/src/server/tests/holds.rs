@@ -95,7 +95,7 @@ fn a_client_is_let_go_after_a_third_of_its_timeout() {
     net.run(Duration::from_millis(1999));
     assert_eq!(net.told(1, 1), []);
     net.run(Duration::from_millis(1));
-    assert_eq!((net.told(1, 1), &net.not_kept[..]), (vec![-1], &[(1, NotKept::TooLong)][..]));
+    assert_eq!((net.told(1, 1), &net.not_kept[..]), (vec![-1], &[(1, NotKept::NoNewLeader)][..]));
     assert!(!net.server(1).service().is_holding());
 }
 
@@ -199,7 +199,7 @@ fn a_follower_on_the_small_side_lets_its_clients_go_with_its_leader() {
         net.kill(id);
     }
     net.run(Duration::from_secs(2));
-    assert_eq!(net.not_kept, [(1, NotKept::NoQuorum)]);
+    assert_eq!(net.not_kept, [(1, NotKept::Silence)]);
 }
 
 #[test]

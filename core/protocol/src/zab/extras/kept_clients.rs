@@ -54,7 +54,7 @@ impl Peer {
             | StandDown::LeaderNotEstablished
             | StandDown::NotLeading
             | StandDown::OtherLeader
-            | StandDown::StaleLeader => Err(NotKept::NoQuorum),
+            | StandDown::StaleLeader => Err(NotKept::Silence),
             // This server won't be back soon, so its clients are better off at another one.
             StandDown::DiskHangs | StandDown::NoRoom | StandDown::LeaderViolation | StandDown::CannotTruncate => {
                 Err(NotKept::OwnFault)
@@ -65,10 +65,10 @@ impl Peer {
     /// When the leader has last sent a packet. For the leader itself: when it has last asked a quorum that answered.
     fn last_sign_of_leader(&self, now: Instant) -> Result<Instant, NotKept> {
         match &self.role {
-            Role::Leading(leader) => leader.followed_at(&self.state, now).ok_or(NotKept::NoQuorum),
+            Role::Leading(leader) => leader.followed_at(&self.state, now).ok_or(NotKept::Silence),
             Role::Learning(learner) if !self.state.takes_claims(learner.leader()) => Err(NotKept::UnsupportedLeader),
-            Role::Learning(learner) => learner.leader_heard_at(&self.state).ok_or(NotKept::NoQuorum),
-            Role::Looking(_) => Err(NotKept::NoQuorum),
+            Role::Learning(learner) => learner.leader_heard_at(&self.state).ok_or(NotKept::Silence),
+            Role::Looking(_) => Err(NotKept::Silence),
         }
     }
 
