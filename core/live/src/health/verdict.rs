@@ -94,7 +94,7 @@ impl fmt::Display for StopVerdict {
             StopVerdict::Observer => f.write_str("it has no vote; only its own clients have to reconnect"),
             StopVerdict::QuorumRemains(ids) => write!(f, "a quorum remains: {}", servers(ids)),
             StopVerdict::Election(ids) => {
-                let clients = "With keepClients, only its own clients have to reconnect";
+                let clients = "All clients have to reconnect, or only its own if every server has keepClients";
                 write!(f, "a quorum remains: {}. Then writes pause for an election. {clients}", servers(ids))
             }
             StopVerdict::AlreadyOut => {
