@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 use zebu_client::client::access;
 use zebu_protocol::disk::body::StatPersisted;
 use zebu_protocol::disk::txn_log::{LogEnd, LogRecord};
+use zebu_protocol::error::ZkError;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::wire::record::Acl;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
@@ -103,7 +104,10 @@ fn body(body: &TxnBody) -> String {
             let paths: Vec<_> = paths.iter().map(|path| quoted(path)).collect();
             return format!("{kind} ephemerals [{}]", paths.join(", "));
         }
-        TxnBody::Error { code } => format!("{kind} {code}"),
+        TxnBody::Error { code } => match ZkError::from_code(*code) {
+            Some(error) => format!("{kind} {code} {error:?}"),
+            None => format!("{kind} {code}"),
+        },
         TxnBody::Multi { txns } => {
             let members: Vec<_> = txns.iter().map(self::body).collect();
             return format!("{kind} [{}]", members.join("; "));
