@@ -76,10 +76,12 @@ impl Outcomes<'_> {
         self.figure_of(&|outcome| measure.of(outcome, outcome.sites()))
     }
 
-    /// The worst value of a quantity with `keepClients`. `None` unless that changes how many clients are disconnected.
+    /// The worst value of a quantity with `keepClients`. `None` unless that changes how many clients are disconnected,
+    /// or saves a quarter of their wait.
     pub fn worst_if_kept(self, measure: Measure) -> Option<u64> {
         let worst = |measure| self.figure(measure).worst;
-        let matters = worst(Measure::DisconnectedIfKept) != worst(Measure::Disconnected);
+        let is_faster = worst(Measure::WriteWaitIfKept) < worst(Measure::WriteWait) / 4 * 3;
+        let matters = is_faster || worst(Measure::DisconnectedIfKept) != worst(Measure::Disconnected);
         measure.if_kept().filter(|_| matters).map(worst)
     }
 

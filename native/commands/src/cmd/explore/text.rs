@@ -12,8 +12,9 @@ const HEADINGS: [[&str; COLUMNS]; 2] = [
     ["writes", "writes", "wait", "step down", "lost", "LOST", "latency"],
 ];
 
-const LEGEND: [&str; 5] = [
+const LEGEND: [&str; 6] = [
     "Each figure is the worst of its runs, and no upper bound. The longest wait is that of one client for a write.",
+    "The columns are for keepClients=false, as with Apache. Zebu's default is true; a second line shows what that changes.",
     "Latches step down: the clients that lose their connection. Curator reports SUSPENDED to them.",
     "Sessions lost: expired, or ended by a Java client since 3.9.3 after 4/3 of the timeout without any server.",
     "Curator LOST: the session has expired, or the client had no connection for a session timeout.",
@@ -173,11 +174,11 @@ fn details(reports: &[&Report], line: &SharedLine<'_>, style: &Style<'_>) -> Vec
     out
 }
 
-/// `None` unless `keepClients` changes how many clients are disconnected.
+/// `None` unless `keepClients` makes a difference.
 fn if_kept(line: &Line) -> Option<String> {
     let disconnected = line.outcomes().worst_if_kept(Measure::Disconnected)?;
     let wait = shown(Measure::WriteWait, line.outcomes().worst_if_kept(Measure::WriteWait)?);
-    Some(format!("with keepClients, which is the default: writes wait {wait}; {disconnected} step down"))
+    Some(format!("with keepClients=true: writes wait {wait}; {disconnected} step down"))
 }
 
 /// `None` if its clients keep their connections.

@@ -9,7 +9,8 @@ const SLIGHT_US: u64 = 1_000_000;
 const SLIGHT_LATENCY_US: u64 = 50_000;
 
 const TIMES: [Measure; 2] = [Measure::Outage, Measure::WriteWait];
-const COUNTS: [Measure; 3] = [Measure::Disconnected, Measure::SessionsLost, Measure::LocksLost];
+const COUNTS: [Measure; 4] =
+    [Measure::Disconnected, Measure::DisconnectedIfKept, Measure::SessionsLost, Measure::LocksLost];
 
 /// The lines of a table, in their order.
 #[derive(Default)]
@@ -86,5 +87,8 @@ mod tests {
         assert_eq!(rows.concat().len() + harmless.len(), lines.len());
         assert!(harmless.iter().any(|line| line.first.to_string() == "nothing fails"));
         assert_eq!(rows[0][0].first.to_string(), "the leader loses power");
+        // Only one of them gains from `keepClients`, and a shared row would hide that.
+        let row_of = |name: &str| rows.iter().position(|row| row.iter().any(|line| line.first.to_string() == name));
+        assert_ne!(row_of("the leader crashes"), row_of("rolling restart"));
     }
 }
