@@ -54,6 +54,12 @@ const TASKS: &[Task] = &[
     Task { name: "tls", about: "reads and writes over TLS", run: tls },
     Task { name: "multi", about: "CPU time, disk traffic and memory for multis on a large tree", run: multi },
     Task { name: "gap", about: "time without writes after the leader is killed", run: gap },
+    Task { name: "elections", about: "clients that a kill or a rolling restart disturbs", run: elections },
+    Task {
+        name: "kept-clients",
+        about: "100 kills and 100 stops of the leader under three clients",
+        run: kept_clients,
+    },
     Task { name: "memory", about: "memory per znode", run: memory },
     Task { name: "large-tree", about: "latency, snapshots and start with ten million znodes", run: large_tree },
     Task { name: "catch-up", about: "peak memory while a follower catches up", run: catch_up },
@@ -119,6 +125,25 @@ fn one_write(progress: &ProgressLine) -> Result<Outcome> {
 fn scaling(progress: &ProgressLine) -> Result<Outcome> {
     let apache = setup::apache(progress)?;
     script(&["scaling.py"], &[("APACHE_CLASS_PATH", &apache.class_path)], progress)
+}
+
+fn elections(progress: &ProgressLine) -> Result<Outcome> {
+    setup::program("etcd", "etcd-server", progress)?;
+    with_counting_clients("compare", progress)
+}
+
+fn kept_clients(progress: &ProgressLine) -> Result<Outcome> {
+    with_counting_clients("check", progress)
+}
+
+/// Runs a mode of `elections.py`, whose clients use Curator, kazoo and the C client.
+fn with_counting_clients(mode: &str, progress: &ProgressLine) -> Result<Outcome> {
+    // The package of the shell brings the library of the C client.
+    setup::cli_mt(progress)?;
+    let apache = setup::apache(progress)?;
+    let curator = setup::curator(progress)?;
+    let variables = [("APACHE_CLASS_PATH", apache.class_path.as_str()), ("CURATOR_CLASS_PATH", curator.as_str())];
+    script(&["elections.py", mode], &variables, progress)
 }
 
 fn etcd(progress: &ProgressLine) -> Result<Outcome> {
