@@ -195,9 +195,9 @@ pub enum ProtocolEvent {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NotKept {
-    /// The leader had fallen silent or had lost its quorum, so other servers may have gone on for a while.
+    /// This server had not heard from the leader, or that had lost its quorum. Others may have gone on for a while.
     Silence,
-    /// This server was paused, or has left because of its disk, its memory or a wrong packet.
+    /// This server has left because of its disk, its memory or a wrong packet.
     OwnFault,
     /// No new leader was found in the time that the client's session timeout allows.
     NoNewLeader,
@@ -243,8 +243,8 @@ impl NotKept {
     /// The reason in words.
     pub const fn text(self) -> &'static str {
         match self {
-            NotKept::Silence => "the leader was silent or had no quorum",
-            NotKept::OwnFault => "this server was paused, or could not go on in its role",
+            NotKept::Silence => "this server had not heard from the leader, or the leader had no quorum",
+            NotKept::OwnFault => "this server could not go on in its role",
             NotKept::NoNewLeader => "there was no new leader in time",
             NotKept::UnsupportedLeader => "the leader runs Apache's server, an older Zebu, or has keepClients=false",
             NotKept::OtherEpoch => "this server has not joined the very next epoch",

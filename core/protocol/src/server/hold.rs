@@ -83,10 +83,6 @@ impl Service {
 
     /// An established role has ended. `heard_at` is the last sign of a working leader.
     pub(super) fn on_leader_lost<R: ReadStore>(&mut self, cx: &mut Context<'_, R>, heard_at: Result<Instant, NotKept>) {
-        // Suppose that this server was paused. The packets that it has read since may be of any age.
-        let was_paused = self.paused_at.is_some_and(|at| cx.now.mono.since(at) < self.config.tick);
-        let heard_at = if was_paused { heard_at.and(Err(NotKept::OwnFault)) } else { heard_at };
-
         match (heard_at, self.serving) {
             (Ok(heard_at), Some(serving)) => self.begin_hold(cx, serving.epoch, heard_at),
             // The new leader has gone before it has answered the claim. The clients' time is still that of the old one.

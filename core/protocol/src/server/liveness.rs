@@ -31,9 +31,6 @@ impl<R: ReadStore> Server<R> {
 
         // The machine was suspended, a step took long, or the clock jumped. No client could be heard during that time.
         self.service.postpone_expiry(pause);
-        if self.service.rules().keep_clients {
-            self.service.paused_at = Some(now.mono);
-        }
         let connected: Vec<_> = self.service.connected().map(|(session, _)| session).collect();
         self.service.on_touched(&mut self.peer, &self.store, now, &connected);
     }

@@ -189,9 +189,6 @@ pub struct Service {
     /// Connections whose sessions have moved to another server, as the history shows.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "BTreeSet::is_empty"))]
     pub(super) abandoned: BTreeSet<ClientConnId>,
-    /// With `keepClients`: when this server has last noticed that it was paused.
-    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
-    pub(super) paused_at: Option<Instant>,
     /// `None` unless this server is the established leader.
     pub(super) lead: Option<LeaderService>,
     pub(super) local: LocalState,
@@ -245,7 +242,6 @@ impl Service {
             serving: None,
             hold: None,
             abandoned: BTreeSet::new(),
-            paused_at: None,
             lead: None,
             sessions: BTreeMap::new(),
             connections: BTreeMap::new(),

@@ -209,7 +209,29 @@ fn a_server_that_was_paused_does_not_trust_the_last_packet_of_its_leader() {
     net.run(Duration::from_secs(3));
     net.kill(3);
     net.release(1, usize::MAX);
-    assert_eq!(net.not_kept, [(1, NotKept::OwnFault)]);
+    assert_eq!(net.not_kept, [(1, NotKept::Silence)]);
+}
+
+/// The server runs all the time, and a link that heals delivers the old packets at once.
+#[test]
+fn packets_that_end_a_silence_count_only_a_tick_later() {
+    for (ticks_later, not_kept) in [(0, vec![(1, NotKept::Silence)]), (2, vec![])] {
+        let (mut net, _) = with_client();
+        let tick = net.server(1).peer().state().config.tick;
+        net.hold(1);
+        for _ in 0..4 {
+            net.run(tick / 2);
+            let (now, mut fx) = (net.time(), Effects::new());
+            net.servers.get_mut(&ServerId(1)).unwrap().as_mut().unwrap().step(now, Input::Tick, &mut fx);
+            net.carry_out(ServerId(1), fx);
+        }
+        net.release(1, usize::MAX);
+        net.run(tick * ticks_later);
+
+        net.kill(3);
+        net.run(ELECTION);
+        assert_eq!(net.not_kept, not_kept, "{ticks_later} ticks later");
+    }
 }
 
 #[test]

@@ -106,6 +106,11 @@ impl Learner {
 
     /// The leader was heard from, so its timeout of `sync_limit` ticks restarts. Joining as a whole has its own limit.
     pub(super) fn restart_timeout(&mut self, state: &PeerState, cx: &StepContext<'_>) {
+        let watches_silence = state.config.service.keep_clients && matches!(self.step, LearnerStep::Serving { .. });
+        if watches_silence && cx.now.mono.since(self.last_packet_at(state)) > state.config.tick {
+            self.silence_ended_at = Some(cx.now.mono);
+        }
+
         if matches!(self.step, LearnerStep::AwaitUpToDate { .. } | LearnerStep::Serving { .. }) {
             self.deadline = cx.now.mono + state.config.sync_time();
         } else if let Some(conn) = self.connection() {
@@ -113,9 +118,18 @@ impl Learner {
         }
     }
 
-    /// When the last packet of its leader came to this learner, which serves. `None` if the leader has no quorum.
+    /// When the last packet of its leader came to this learner, which serves.
+    fn last_packet_at(&self, state: &PeerState) -> Instant {
+        self.deadline - state.config.sync_time()
+    }
+
+    /// When this learner has last heard from a working leader. `None` if the last packet doesn't prove that there was one.
     pub(in crate::zab) fn leader_heard_at(&self, state: &PeerState) -> Option<Instant> {
-        if self.has_leader_lost_quorum { None } else { Some(self.deadline - state.config.sync_time()) }
+        let heard_at = self.last_packet_at(state);
+        // A leader pings twice in a tick. After a longer silence, the link was cut or this server was paused, and the
+        // packets that come next may be as old as that silence.
+        let may_be_old = self.silence_ended_at.is_some_and(|at| heard_at.since(at) < state.config.tick);
+        if self.has_leader_lost_quorum || may_be_old { None } else { Some(heard_at) }
     }
 
     /// More of the leader's history has arrived. A long history may take as long as it needs.

@@ -72,6 +72,9 @@ pub struct Learner {
     /// The leader has said that it stands down for lack of a quorum.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "core::ops::Not::not"))]
     has_leader_lost_quorum: bool,
+    /// With `keepClients`: when a packet has last ended a silence of more than a tick.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    silence_ended_at: Option<Instant>,
 }
 
 /// What the learner waits for, in the order of the steps. `Receiving` is the first one of the synchronisation.
@@ -144,6 +147,7 @@ impl Learner {
             is_designated: false,
             ask_from: 0,
             has_leader_lost_quorum: false,
+            silence_ended_at: None,
         }
     }
 
