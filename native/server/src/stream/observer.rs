@@ -243,6 +243,7 @@ impl Observer {
             | Effect::SendHistory { .. }
             | Effect::Drop { .. }
             | Effect::Compact { .. }
+            | Effect::Hold
             | Effect::ToClient { .. } => {}
             _ => unreachable!("clippy refuses a variant without an arm"),
         }
