@@ -11,6 +11,7 @@
 //! In any doubt, the server closes the connection. [`NotKept`] lists the cases.
 
 use super::context::Context;
+use super::hold_state::{Hold, OpenClaim};
 use super::read_store::ReadStore;
 use super::service::{Service, close};
 use crate::collections::BTreeMap;
@@ -30,44 +31,6 @@ const TIMEOUT_DIVISOR: u32 = 3;
 
 /// The most sessions in one CLAIM. They take 120 KB, which is far below the limit of a packet.
 const MAX_CLAIMED_SESSIONS: usize = 10_000;
-
-/// The state of a server that keeps its clients while it has no leader.
-#[derive(Clone, Debug)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(super) struct Hold {
-    /// The epoch in which the server has served.
-    epoch: Epoch,
-    /// When it last knew of a working leader.
-    heard_at: Instant,
-    /// When new connections stop waiting.
-    handshakes_end: Instant,
-    /// When the time of the next connection is over.
-    review_at: Instant,
-    /// The handshakes and requests that have come meanwhile, in their order.
-    deferred: BTreeMap<ClientConnId, Vec<Submission>>,
-    is_tree_replaced: bool,
-    claim: Option<OpenClaim>,
-}
-
-/// A claim that the new leader has not answered completely.
-#[derive(Clone, Copy, Debug)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-struct OpenClaim {
-    /// How the server will serve afterwards.
-    serving: Serving,
-    unanswered_packets: usize,
-}
-
-impl Hold {
-    /// A connection has ended.
-    pub(super) fn forget(&mut self, conn: ClientConnId) {
-        self.deferred.remove(&conn);
-    }
-
-    pub(super) fn on_tree_replaced(&mut self) {
-        self.is_tree_replaced = true;
-    }
-}
 
 impl Service {
     /// Whether the server has no leader, but keeps its clients.

@@ -5,37 +5,15 @@
 //! and forwards what is left. Each write is then carried out exactly once.
 
 use super::context::Context;
+use super::hold_state::RequestCopy;
 use super::read_store::ReadStore;
 use super::service::{OwnSync, Service, Waiting};
 use crate::effect::Effects;
 use crate::id::SessionId;
 use crate::wire::client::Response;
 use crate::wire::peer::Forwarded;
-use crate::wire::record::Id;
 use crate::wire::txn::TxnHeader;
-use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
-use bytes::Bytes;
-
-/// What is needed to forward a request again.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(super) enum RequestCopy {
-    Write { op: i32, body: Bytes, auth: Arc<[Id]> },
-    Sync { path: String },
-}
-
-impl RequestCopy {
-    /// The copy of a write. It shares the identities with the request `before` it, since a busy client has many in flight.
-    pub(super) fn of_write(request: &Forwarded, before: Option<&Waiting>) -> RequestCopy {
-        let auth = match before.and_then(|before| before.copy.as_ref()) {
-            Some(RequestCopy::Write { auth, .. }) if **auth == *request.auth => auth.clone(),
-            Some(_) | None => request.auth.as_slice().into(),
-        };
-        RequestCopy::Write { op: request.op, body: request.body.clone(), auth }
-    }
-}
 
 impl Service {
     /// Whether a client that is still connected waits for an answer.

@@ -20,6 +20,7 @@ mod create2;
 mod digests;
 mod events;
 mod hold;
+mod hold_state;
 mod in_flight;
 mod liveness;
 mod local;

@@ -4,7 +4,7 @@
 use super::client_write::ClientWrite;
 use super::context::Context;
 use super::create2;
-use super::in_flight::RequestCopy;
+use super::hold_state::RequestCopy;
 use super::local::WriteRoute;
 use super::read_store::ReadStore;
 use super::service::{OwnSync, Service, SyncFor, Waiting, close};
@@ -127,7 +127,8 @@ impl Service {
         let request = Forwarded { session, cxid: xid, op: create2::op_for_leader(op).code(), body, auth };
 
         let queue = self.waiting.entry(session).or_default();
-        let copy = self.config.service.keep_clients.then(|| RequestCopy::of_write(&request, queue.back()));
+        let before = queue.back().and_then(|waiting| waiting.copy.as_ref());
+        let copy = self.config.service.keep_clients.then(|| RequestCopy::of_write(&request, before));
         queue.push_back(Waiting { closes: op == OpCode::CloseSession, create2_at, copy, ..Waiting::write(conn, xid) });
         self.pass_to_leader(cx, request);
     }

@@ -8,8 +8,7 @@
 //! `requests.rs`, `proposals.rs` and `replies.rs`.
 
 use super::digests::Digests;
-use super::hold::Hold;
-use super::in_flight::RequestCopy;
+use super::hold_state::{Hold, RequestCopy};
 use super::local_state::LocalState;
 use super::proposal_buffer::ProposalBuffer;
 use super::refusals::Refusals;

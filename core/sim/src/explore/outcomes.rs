@@ -1,6 +1,6 @@
 //! Sums up the runs of one line of a report.
 
-use super::trial::{Stop, TrialOutcome};
+use super::trial::{ENDLESS, Stop, TrialOutcome, longest_of, sum_of};
 use crate::sim::check::Rule;
 use crate::sim::load::SiteOutcome;
 use alloc::vec::Vec;
@@ -57,7 +57,7 @@ pub struct Figure {
 
 impl Figure {
     /// The value of a time that doesn't end.
-    pub const ENDLESS: u64 = u64::MAX;
+    pub const ENDLESS: u64 = ENDLESS;
 }
 
 impl Outcomes<'_> {
@@ -165,20 +165,16 @@ impl Measure {
     }
 
     pub(super) fn of(self, outcome: &TrialOutcome, sites: &[SiteOutcome]) -> u64 {
-        let sum = |count: fn(&SiteOutcome) -> u32| sites.iter().map(|site| u64::from(count(site))).sum();
-        let longest = |wait: fn(&SiteOutcome) -> Option<u64>| {
-            sites.iter().map(|site| wait(site).unwrap_or(Figure::ENDLESS)).max().unwrap_or(0)
-        };
         match self {
             Measure::Outage if outcome.stop.is_some() => Figure::ENDLESS,
             Measure::Outage => outcome.outage_us,
-            Measure::WriteWait => longest(|site| site.write_wait_us),
-            Measure::ReadWait => longest(|site| site.read_wait_us),
-            Measure::Disconnected => sum(|site| site.disconnected),
-            Measure::SessionsLost => sum(|site| site.sessions_lost + site.sessions_abandoned),
-            Measure::SessionsAbandoned => sum(|site| site.sessions_abandoned),
-            Measure::Overlap => longest(|site| Some(site.overlap_us)),
-            Measure::LocksLost => sum(|site| site.locks_lost),
+            Measure::WriteWait => longest_of(sites, |site| site.write_wait_us),
+            Measure::ReadWait => longest_of(sites, |site| site.read_wait_us),
+            Measure::Disconnected => sum_of(sites, |site| site.disconnected),
+            Measure::SessionsLost => sum_of(sites, |site| site.sessions_lost + site.sessions_abandoned),
+            Measure::SessionsAbandoned => sum_of(sites, |site| site.sessions_abandoned),
+            Measure::Overlap => longest_of(sites, |site| Some(site.overlap_us)),
+            Measure::LocksLost => sum_of(sites, |site| site.locks_lost),
             Measure::Latency => outcome.latency_us.unwrap_or(Figure::ENDLESS),
             Measure::Elections => outcome.elections.into(),
             Measure::CatchUp => outcome.catch_up_us.unwrap_or(Figure::ENDLESS),

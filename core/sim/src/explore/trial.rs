@@ -1,6 +1,5 @@
 //! Runs one experiment, and sums up what its clients experienced.
 
-use super::outcomes::Measure;
 use super::timing::Timing;
 use crate::sim::World;
 use crate::sim::check::Rule;
@@ -72,6 +71,19 @@ impl TrialOutcome {
     }
 }
 
+/// The length of a wait that has not ended.
+pub(super) const ENDLESS: u64 = u64::MAX;
+
+/// A count of the clients of these sites together.
+pub(super) fn sum_of(sites: &[SiteOutcome], count: fn(&SiteOutcome) -> u32) -> u64 {
+    sites.iter().map(|site| u64::from(count(site))).sum()
+}
+
+/// The longest wait at any of these sites.
+pub(super) fn longest_of(sites: &[SiteOutcome], wait: fn(&SiteOutcome) -> Option<u64>) -> u64 {
+    sites.iter().map(|site| wait(site).unwrap_or(ENDLESS)).max().unwrap_or(0)
+}
+
 /// An experiment in progress. It runs with Apache's behaviour, and then with `keepClients` if that can matter.
 pub(super) struct Trial {
     world: World,
@@ -120,14 +132,15 @@ impl Trial {
     /// Returns the outcome of the experiment, or begins its second run.
     fn end_run(&mut self) -> Option<TrialOutcome> {
         let outcome = self.outcome();
-        let of = |measure: Measure| measure.of(&outcome, outcome.sites());
+        let disconnected = sum_of(outcome.sites(), |site| site.disconnected);
         if let Some(first) = self.first {
-            let kept = KeptOutcome { disconnected: of(Measure::Disconnected), write_wait_us: of(Measure::WriteWait) };
+            let write_wait_us = longest_of(outcome.sites(), |site| site.write_wait_us);
+            let kept = KeptOutcome { disconnected, write_wait_us };
             let violation = first.violation.or(outcome.violation);
             return Some(TrialOutcome { if_kept: Some(kept), violation, ..first });
         }
 
-        let can_matter = outcome.elections > 0 && of(Measure::Disconnected) > 0;
+        let can_matter = outcome.elections > 0 && disconnected > 0;
         let Some(world) = self.keeping_world.take().filter(|_| can_matter) else { return Some(outcome) };
         self.world = world;
         self.first = Some(outcome);
