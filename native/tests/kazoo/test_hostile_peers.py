@@ -382,6 +382,8 @@ class HostileLeaders(HostileTest):
 
     def setUp(self):
         self.begin()
+        # The move of its session would be a transaction that the follower lacks.
+        self.client.stop()
         for server in self.voters():
             self.assertEqual(server.stop(), 0)
         self.follower = self.ensemble[1]
@@ -398,6 +400,7 @@ class HostileLeaders(HostileTest):
         self.ensemble[2].start()
         self.ensemble.leader()
         self.ensemble[3].start()
+        self.client.start()
         self.write()
         self.check_all()
 

@@ -78,8 +78,11 @@ LEADERS = """
     learners synced_followers synced_non_voting_followers synced_observers pending_syncs leader_uptime
     last_proposal_size max_proposal_size min_proposal_size
 """.split()
+NOT_KEPT = """
+    silence own_fault no_new_leader unsupported_leader other_epoch snapshot session_gone leader_does_not_serve
+""".split()
 COUNTERS = """
-    fsync_threshold_exceed_count
+    fsync_threshold_exceed_count zebu_clients_kept
     commit_count proposal_count snap_count diff_count looking_count connection_rejected connection_drop_count
     unsuccessful_handshake early_snapshot_count growth_refused_count
     connection_request_count connection_revalidate_count bytes_received_count response_bytes watch_bytes
@@ -378,6 +381,7 @@ class Measured(Operated):
             wanted.update(f"{key}_disk_{part}_bytes" for key in ("datadir", "logdir") for part in ("free", "total"))
             wanted.update(f"{key}_replaced_data_bytes" for key in ("datadir", "logdir"))
             wanted.update(f"{key}_space_short" for key in ("disk", "memory"))
+            wanted.update(f"{reason}_zebu_clients_not_kept" for reason in NOT_KEPT)
             wanted.update(f"{part}_{name}" for name in BASIC + ADVANCED for part in ("avg", "min", "max", "cnt", "sum"))
             wanted.update(f"{part}_{name}" for name in ADVANCED for part in ("p50", "p95", "p99", "p999"))
             if server is self.leader:

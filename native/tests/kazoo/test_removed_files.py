@@ -116,6 +116,9 @@ class RemovedFiles(BackupTest):
             leader.stop()
             wait_for("the others serve", lambda two=followers: {one.mode() for one in two} == {"leader", "follower"})
             ensemble.client(followers[0]).create("/after-the-election")
+            # A session that moved to the last server would leave a proposal there that is not in its tree.
+            for client in ensemble.clients:
+                client.stop()
             expected = znodes(ensemble, followers[0])
             for server in followers:
                 server.stop()
