@@ -114,11 +114,11 @@ async function compareTime(item, killed) {
   assert.ok(Math.abs(late) < 2500, `${await item.textContent()} is shown ${late} ms after the kill`);
 }
 
-async function compareElection(lab, killed, leader) {
+async function compareElection(lab, killed, leader, keepsClients) {
   await lab.view('incidents');
   const card = lab.page.locator('.incident-list > li', { hasText: `Server ${leader} was elected for epoch ${killed.epoch + 1}` });
   await card.waitFor();
-  assert.match(await card.locator('h3').textContent(), /all clients were disconnected/);
+  assert.match(await card.locator('h3').textContent(), keepsClients ? /stayed connected/ : /all clients were disconnected/);
   await compareTime(card, killed);
 
   const began = new Date(Number(await card.getAttribute('data-from'))).toISOString().slice(11, 19);
@@ -157,7 +157,7 @@ export async function compare(on, context, kinds, given, settings) {
   await lab.until(`server ${first} is down`, (servers) => servers.find((server) => server.id === first).state === 'down');
   await compareServers(lab, real, rest);
   await compareRoles(lab, killed, first, second);
-  if (rest.some((id) => kinds[id] === 'zebu')) await compareElection(lab, killed, second);
+  if (rest.some((id) => kinds[id] === 'zebu')) await compareElection(lab, killed, second, hasOnlyZebu);
   await compareApplications(lab, app, IDS.every((id) => id === first || kinds[id] === 'zebu'));
   await compareZnodes(lab, real, app, rest, rest.some((id) => kinds[id] === 'zebu'));
 
@@ -171,12 +171,12 @@ export async function compare(on, context, kinds, given, settings) {
   await lab.view('applications');
   await shows(lab, '.is-holder', 'worker-18');
   await lab.page.goto('about:blank');
-  return { real, app, killed, first, second };
+  return { real, app, killed, first, second, hasOnlyZebu };
 }
 
 // Only Zebu servers keep their incidents.
-export async function compareLater(on, context, address, { killed, second }) {
+export async function compareLater(on, context, address, { killed, second, hasOnlyZebu }) {
   const lab = await fresh(on, { address: (await zebuLab(context, '-s', address)).address });
-  await compareElection(lab, killed, second);
+  await compareElection(lab, killed, second, hasOnlyZebu);
   return lab;
 }
