@@ -38,7 +38,7 @@ use machines::Machines;
 use recovery::{MAX_TURNS, SearchStep};
 pub use state::Move;
 use state::SearchState;
-use zebu_protocol::config::{BrokenRule, ServiceRules};
+use zebu_protocol::config::BrokenRule;
 
 /// The state in which a search begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,8 +142,7 @@ impl Counterexample {
 /// The options of the servers, and of the world that repeats a run. No time passes in it.
 fn spec(broken: Option<BrokenRule>) -> WorldSpec {
     let instant = Span::millis(0, 0);
-    let service = ServiceRules { keep_clients: true, ..ServiceRules::default() };
-    let spec = WorldSpec { servers: 3, broken, service, session_ms: 40_000, ..WorldSpec::default() };
+    let spec = WorldSpec { servers: 3, broken, session_ms: 40_000, ..WorldSpec::default() };
     WorldSpec { latency: instant, client_latency: instant, disk_sync: instant, ..spec }
 }
 
